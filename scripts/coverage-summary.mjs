@@ -33,9 +33,10 @@ function printRow(label, cells) {
 }
 
 printRow('directory', METRICS);
-for (const directory of [...new Set(Object.keys(files).map(directoryOf).toSorted()), 'all'])
+for (const directory of [...new Set(Object.keys(files).map(directoryOf).toSorted()), 'all']) {
   printRow(
     directory,
     METRICS.map((metric) => percentOf(directory, metric)),
   );
+}
 process.stdout.write('Unit tests only; child processes are not measured. Details: coverage/index.html\n');

@@ -74,8 +74,9 @@ function parseOptions() {
     });
     const unknown = positionals.find((each) => !TESTED.some(({ name }) => name === each));
     if (unknown !== undefined) throw new Error(`There is no tier '${unknown}'.`);
-    if (!/^\d{1,15}$/u.test(process.env['QUORATE_SEED'] ?? '0'))
+    if (!/^\d{1,15}$/u.test(process.env['QUORATE_SEED'] ?? '0')) {
       throw new Error(`QUORATE_SEED is '${process.env['QUORATE_SEED']}', which is not a whole number.`);
+    }
     if (!values.help) return { full: values.full, strict: values.strict, named: positionals };
     print(USAGE);
     return 0;
@@ -161,8 +162,9 @@ async function withMachine(wanted, use) {
   try {
     if (wanted.includes('docker')) await withEngine(proceed);
   } catch (error) {
-    if (error instanceof EngineMissing) lacks.docker = error.message;
-    else {
+    if (error instanceof EngineMissing) {
+      lacks.docker = error.message;
+    } else {
       print(String(error));
       outcomes.push(outcomeOf('the Docker Engine, its images and their cleanup', 1));
       if (!used) lacks.docker = 'The engine failed; its error is printed above.';

@@ -105,8 +105,9 @@ async function observe(node) {
 /** Waits until each node has responded to a new write. @param {readonly Node[]} nodes */
 async function untilAnswered(nodes, outcome = '', sinceMs = now()) {
   const answers = () => history.filter((each) => each.sentMs > sinceMs && each.outcome.includes(outcome));
-  for (; !nodes.every((node) => answers().some((each) => each.node === node)); await sleep(50))
+  for (; !nodes.every((node) => answers().some((each) => each.node === node)); await sleep(50)) {
     if (now() - sinceMs > 30_000) throw new Error(`${names(nodes)} did not all respond within 30000 ms`);
+  }
 }
 
 /** A write with an unknown outcome may be in the store or not. @param {import('quorate').Db} db */
@@ -143,8 +144,9 @@ function printTimeline(splitMs, healMs, totalMs = history.at(-1)?.endMs ?? 0) {
   const unavailable = color('bgRed', '.');
   for (const node of cluster.nodes) {
     const row = Array(columns).fill(unavailable);
-    for (const each of history)
+    for (const each of history) {
       if (each.node === node && each.outcome === 'acknowledged') row[column(each.endMs)] = available;
+    }
     for (const each of leaders) if (each.node === node) row[column(each.atMs)] = leader;
     console.log(`${node.id}  ${row.join('')}`);
   }

@@ -62,8 +62,9 @@ export class Server {
     this.#patroni = this.#programs.start('patroni', [SETTINGS], this.#env);
     this.#patroni.stdout?.resume();
     this.#patroni.once('exit', (code) => {
-      if (code !== null)
+      if (code !== null) {
         throw new Error(`Patroni of ${this.name} exited with ${code}:\n${this.#programs.printed}`);
+      }
     });
   }
 

@@ -34,8 +34,9 @@ async function route(db: Db, orders: Orders, request: IncomingMessage): Promise<
   }
   const [, collection, id = ''] = /^\/(\w+)\/([\w-]{1,64})$/u.exec(url) ?? [];
   if (method === 'PUT' && collection === 'orders') {
-    if (Number(headers['content-length'] ?? Infinity) > MAX_BODY_BYTES)
+    if (Number(headers['content-length'] ?? Infinity) > MAX_BODY_BYTES) {
       return [413, { error: `send a Content-Length of at most ${MAX_BODY_BYTES}` }];
+    }
     const isNew = await orders.place(id, v.parse(Order, await json(request)));
     return isNew ? [201, { id }] : [409, { error: `order ${id} already exists` }];
   }

@@ -116,7 +116,9 @@ try {
     if (failed.isOn) {
       failed.setCable('up');
       failed.signal('SIGCONT');
-    } else await failed.powerOn();
+    } else {
+      await failed.powerOn();
+    }
   }
 } finally {
   clearInterval(checking);

@@ -64,8 +64,9 @@ async function measure(fault, nodes) {
   try {
     let possibleLosses = 0;
     const onError = () => void (possibleLosses += 1);
-    for (const [at, holder] of holders.entries())
+    for (const [at, holder] of holders.entries()) {
       void holder.keepRegistered(`live/${at}`, '', { ttlMs: TTL_MS, onError });
+    }
     while ((await db.count({ prefix: 'live/' })) < REGISTRATIONS) await sleep(100);
     const { revision } = await db.put('dead', '', { lease: await db.leases.grant({ ttlMs: TTL_MS }) });
     const leader = await cluster.leader();

@@ -151,8 +151,9 @@ export class WarmGenerator {
    * @param {Partial<Order>} order @param {readonly number[]} [serverPids] @returns {Promise<Measured>}
    */
   async measure(contender, targets, order, serverPids = []) {
-    if (contender.generator !== undefined)
+    if (contender.generator !== undefined) {
       return await (await generate(contender, this.#name, targets, order, serverPids)).measured;
+    }
     try {
       if (this.#generator !== null) return await this.#generator.again(targets, order, serverPids);
       this.#generator = await generate(

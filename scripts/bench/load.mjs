@@ -217,13 +217,14 @@ class Load {
     const value = this.#values[number % this.#values.length] ?? new Uint8Array();
     const isPut =
       this.#order.operation === 'put' || (this.#order.putShare > 0 && Math.random() < this.#order.putShare);
-    if (isPut)
+    if (isPut) {
       return driver.put(
         name,
         this.#order.watchers > 0 ? stamped(value) : value,
         this.#order.timeoutMs,
         this.#order.ttlMs,
       );
+    }
     const call = driver[this.#order.operation];
     if (call === undefined) throw new Error(`${this.#order.contender} has no ${this.#order.operation}`);
     return call(name, value, this.#order.timeoutMs);

@@ -40,8 +40,9 @@ async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
     process.stderr.write(`${Math.round(process.uptime())} s, repeat ${repeat}: ${settings.name} ${name}\n`);
     try {
       const trial = { ...settings, generator, instance: await started };
-      if (PHASES.indexOf(phase) >= PHASES.indexOf('gets') && settings.contender.isBound !== true)
+      if (PHASES.indexOf(phase) >= PHASES.indexOf('gets') && settings.contender.isBound !== true) {
         await (filled ??= fill(trial));
+      }
       yield { ...about, figures: await run(trial) };
     } catch (error) {
       process.stderr.write(`  failed: ${String(error)}\n`);

@@ -78,8 +78,9 @@ async function measure(order) {
   process.stdout.write(`${figure(result.done / result.seconds)} ops/s while profiled, `);
   process.stdout.write(`others used ${figure(cpu.othersPercent)} % of the processors\n`);
   const leaderAfter = await cluster.leader();
-  if (leaderAfter.id !== leader.id)
+  if (leaderAfter.id !== leader.id) {
     throw new Error('another node leads now: there was too little processor time');
+  }
   const ofNodes = profiles.map((profile, index) => {
     const us = ((cpu.serverMs[index] ?? Number.NaN) * 1_000) / result.done;
     const loopUs = us * (shares[index] ?? Number.NaN);

@@ -85,8 +85,9 @@ if (flags.help) {
   process.stdout.write(HELP);
   process.exit(0);
 }
-if (flags.publish && flags.baseline !== undefined)
+if (flags.publish && flags.baseline !== undefined) {
   throw new Error('the published page has no column for --baseline');
+}
 
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
@@ -127,8 +128,9 @@ function addRest(to, rest) {
     'repeats',
     'scale',
   ])) {
-    if (to[key] !== rest[key])
+    if (to[key] !== rest[key]) {
       throw new Error(`${flags.rest}: ${key} is ${rest[key]} there, ${to[key]} here`);
+    }
   }
   to.contenders = { ...rest.contenders, ...to.contenders };
   const measured = new Set(to.samples.map(({ workload }) => workload));
@@ -190,8 +192,9 @@ async function addSamples(result, contenders, workloads) {
   for (let repeat = 1; repeat <= Number(flags.repeats); repeat += 1) {
     for (const cluster of new Set(repeated.map((each) => each.cluster))) {
       const chosen = repeated.filter((each) => each.cluster === cluster);
-      for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed())
+      for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed()) {
         await add(each, repeat, chosen);
+      }
     }
     result.repeats = repeat;
     keep(result);
@@ -213,17 +216,19 @@ async function chooseContenders() {
   const chosen = names.map((name) => ({ name, contender: ofEtcd[name] ?? contenderNamed(name) }));
   if (flags.baseline === undefined) return chosen;
   const checkout = path.resolve(flags.baseline);
-  if (!existsSync(commandLineOf(checkout)))
+  if (!existsSync(commandLineOf(checkout))) {
     throw new Error(`${checkout} is not built; run npm run build there`);
+  }
   const about = `Quorate at ${flags['baseline-name'] ?? (await commitOf(checkout))}, with its SDK`;
   return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about) });
 }
 
 async function chooseEtcd() {
   const etcd = await (flags.etcd === undefined ? newestEtcd() : describeEtcd(path.resolve(flags.etcd)));
-  if (etcd.whyNotNewest !== undefined)
+  if (etcd.whyNotNewest !== undefined) {
     process.stderr.write(
       `warning: only the installed etcd ${etcd.version} can be measured: ${etcd.whyNotNewest}\n`,
     );
+  }
   return etcd;
 }

@@ -60,8 +60,9 @@ const valueBytes = positive('value-bytes');
 const nodeCount = positive('nodes');
 const steps = flags.steps.split(',').map((name) => {
   const step = Object.entries(STEPS).find(([known]) => known === name)?.[1];
-  if (step === undefined)
+  if (step === undefined) {
     throw new Error(`there is no step ${name}; choose from ${Object.keys(STEPS).join()}`);
+  }
   return step;
 });
 
@@ -175,8 +176,9 @@ async function catchUp() {
     return '';
   });
   const statuses = await waitFor('equal logs', async () => await cluster.fullyRecovered(), WAIT_TIMEOUT_MS);
-  if (new Set(statuses.map(({ digest }) => digest)).size > 1)
+  if (new Set(statuses.map(({ digest }) => digest)).size > 1) {
     throw new Error('the nodes have different states');
+  }
 }
 
 /** @param {LocalNode} node @param {number} index */
@@ -257,8 +259,9 @@ async function quorate(...args) {
 /** @param {'keys' | 'value-bytes' | 'nodes' | 'limit'} flag */
 function positive(flag) {
   const number = Number(flags[flag]);
-  if (!Number.isSafeInteger(number) || number < 1)
+  if (!Number.isSafeInteger(number) || number < 1) {
     throw new Error(`--${flag} must be a whole number above 0`);
+  }
   return number;
 }
 

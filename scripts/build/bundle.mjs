@@ -82,8 +82,9 @@ const page = await bundle({
   minify: true,
 });
 await mkdir(path.join(ROOT, PAGE_OUT), { recursive: true });
-for (const name of ['index.html', 'icon.svg'])
+for (const name of ['index.html', 'icon.svg']) {
   await copyFile(path.join(ROOT, PAGE, name), path.join(ROOT, PAGE_OUT, name));
+}
 const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`, `${PAGE}/pages.css`];
 const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
 await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
@@ -111,15 +112,17 @@ const requiredInBrowsers = await bundle({
   target: 'es2022',
 });
 
-for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name}`), 'server', 'testing'])
+for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name}`), 'server', 'testing']) {
   await writeRequirable(path.join(ROOT, 'dist', dir));
+}
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can
 // be passed to code that imports its types from `quorate-client`, and the other way round.
 for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: true })) {
   const file = path.join(ROOT, 'dist/client', name);
-  if (name.endsWith('.d.ts'))
+  if (name.endsWith('.d.ts')) {
     await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^ *#private;\n/gmu, ''));
+  }
 }
 
 const bundles = [programs, entry, page, required, requiredInBrowsers];

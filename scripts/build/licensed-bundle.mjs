@@ -51,8 +51,9 @@ export async function licensesOf(inputs) {
     /** @param {string} file */
     const read = async (file) => (await readFile(path.resolve(ROOT, dir, file), 'utf8')).trim();
     const names = (await readdir(path.resolve(ROOT, dir))).toSorted();
-    if (!names.some((name) => /^licen[cs]e/iu.test(name)))
+    if (!names.some((name) => /^licen[cs]e/iu.test(name))) {
       throw new Error(`${dir} has no license, and may not be part of a bundle`);
+    }
     const texts = await Promise.all(names.filter((name) => /^licen[cs]e|notice/iu.test(name)).map(read));
     const { name, version } = JSON.parse(await read('package.json'));
     return `${name} ${version}\n\n${texts.join('\n\n')}\n`;

@@ -18,8 +18,9 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(randomInt(2 ** 31)) },
   },
 });
-if (![values.calls, values.seed].every((text) => /^\d+$/u.test(text)))
+if (![values.calls, values.seed].every((text) => /^\d+$/u.test(text))) {
   throw new Error('--calls and --seed must be whole numbers');
+}
 
 const { status } = spawnSync(
   process.execPath,

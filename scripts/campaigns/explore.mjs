@@ -45,8 +45,9 @@ const {
 const { explore, SCENARIOS } = await import(new URL('../../dist/sim/explore/index.js', import.meta.url).href);
 
 const selected = SCENARIOS.filter(({ name }) => wanted === undefined || name === wanted);
-if (selected.length === 0)
+if (selected.length === 0) {
   throw new Error(`--scenario must be one of: ${SCENARIOS.map(({ name }) => name).join(', ')}`);
+}
 for (const scenario of selected) if (!run({ ...scenario, ...overrides })) process.exitCode = 1;
 
 /** Explores a scenario, and returns whether it passed. @param {Scenario} scenario */

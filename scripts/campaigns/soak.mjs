@@ -58,8 +58,9 @@ try {
 }
 
 async function ordinaryUse() {
-  if (values.on !== 'processes' || values.clusters !== '1' || (values.nodes ?? values.replay) !== undefined)
+  if (values.on !== 'processes' || values.clusters !== '1' || (values.nodes ?? values.replay) !== undefined) {
     throw new Error('--ordinary takes only --minutes, --seed, --fault-seconds and --out');
+  }
   const seed = numberOf('--seed', values.seed ?? `${randomInt(2 ** 31)}`);
   return await runOrdinaryUse({
     seed,

@@ -28,10 +28,12 @@ try {
 
 /** @param {string} clone @param {string} files */
 async function release(clone, files) {
-  if (process.argv.length > 2)
+  if (process.argv.length > 2) {
     throw new Error('this command takes no arguments; the version is in package.json');
-  if ((await run('git', ['status', '--porcelain'], { cwd: ROOT })) !== '')
+  }
+  if ((await run('git', ['status', '--porcelain'], { cwd: ROOT })) !== '') {
     throw new Error('there are uncommitted changes, which a clone would lack; commit them first');
+  }
   await rm(RELEASE, { recursive: true, force: true });
   await run('git', ['clone', '--quiet', ROOT, clone]);
   await mkdir(files);
@@ -55,8 +57,9 @@ async function describeResult(clone) {
     `release/ has version ${version} of commit ${commit}. Nothing is published: see CONTRIBUTING.md#releases.`,
   ];
   if (homepage.includes('/OWNER/')) lines.push('warning: the addresses in package.json still contain OWNER');
-  if (!changelog.includes(`\n## ${version} – 2`))
+  if (!changelog.includes(`\n## ${version} – 2`)) {
     lines.push(`warning: CHANGELOG.md has no date for ${version}`);
+  }
   return lines.join('\n');
 }
 

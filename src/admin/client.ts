@@ -128,10 +128,11 @@ export class AdminClient {
         this.#responder = null;
         mayBeApplied ||= error.outcome === 'unknown' && isMutation(route, params);
         const mayRetry = isTransient(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
-        if (!mayRetry || signal?.aborted === true || performance.now() >= giveUpAt)
+        if (!mayRetry || signal?.aborted === true || performance.now() >= giveUpAt) {
           throw mayBeApplied
             ? withOutcome(error, 'unknown', route.unknownHint)
             : withOutcome(error, 'not-applied');
+        }
         onRetry?.(error);
       }
       await sleep(globalTimers, RETRY_DELAY_MS);
@@ -209,8 +210,9 @@ export class AdminClient {
 
   /** A read may go to several nodes. Anything else goes to one: the leader, or else a node that knows a leader. */
   async #chooseNodes({ method, path }: Route): Promise<readonly string[]> {
-    if (this.#cluster === undefined)
+    if (this.#cluster === undefined) {
       throw new Error(`${path} requires a node address because the client has no endpoints`);
+    }
     if (this.#responder !== null) return [this.#responder];
     if (method === 'GET') return await this.#cluster.endpoints();
     const up = (await this.#cluster.statuses()).flatMap(({ client, status }) =>
@@ -273,8 +275,9 @@ async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
   let bytes = 0;
   for await (const piece of body) {
     bytes += piece.length;
-    if (bytes > MAX_BODY_BYTES)
+    if (bytes > MAX_BODY_BYTES) {
       throw new Error('response size limit exceeded; the endpoint may not be a Quorate node');
+    }
     text += decoder.decode(piece, { stream: true });
   }
   return text + decoder.decode();

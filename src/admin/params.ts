@@ -89,10 +89,11 @@ export function parseQuery<Schemas extends ParamSchemas>(
   const values: Record<string, unknown> = {};
   for (const [name, given] of query) {
     const schema = Object.hasOwn(schemas, name) ? schemas[name] : undefined;
-    if (schema === undefined)
+    if (schema === undefined) {
       throw invalidArgumentError(
         `unknown parameter "${name}"; allowed: ${Object.keys(schemas).join(', ') || 'none'}`,
       );
+    }
     if (Object.hasOwn(values, name)) throw invalidArgumentError(`duplicate parameter "${name}"`);
     values[name] = valueOf(name, given, (schema.wrapped ?? schema).type);
   }

@@ -134,8 +134,9 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     const id = this.#nextId();
     // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.
     this.#sendWithListener({ type: 'watch', id, ...request }, (response) => {
-      if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed')
+      if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed') {
         listener(response);
+      }
     });
     return id;
   }
@@ -164,8 +165,9 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   }
 
   deliver(responses: readonly ApiResponse[], _bytes: number): void {
-    for (const response of responses)
+    for (const response of responses) {
       for (const id of requestIdsOf(response)) this.routeResponse(id, response);
+    }
   }
 
   close(): void {

@@ -117,8 +117,9 @@ export async function runInterruptible(task: (interrupt: AbortSignal) => Promise
  * the user can run `quorate resolve` to learn whether an interrupted write took effect.
  */
 function toInterruptedError(cause: unknown): QuorateError {
-  if (!QuorateError.is(cause))
+  if (!QuorateError.is(cause)) {
     return new QuorateError('ABORTED', 'interrupted', { outcome: 'unknown', cause });
+  }
   const { outcome, details } = cause;
   const { operation } = details;
   const known = operation === undefined ? {} : { details: { operation } };
@@ -134,14 +135,16 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
   const { command, path } = splitLine(program, argv[0] === 'help' ? argv.slice(1) : argv);
   const listed = command.commands.length === 0 ? 'options' : 'commands';
   const help = `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
-  if (command.name() === 'restore' && /^--(name|data-dir|initial-)/mu.test(argumentsAsLines(argv)))
+  if (command.name() === 'restore' && /^--(name|data-dir|initial-)/mu.test(argumentsAsLines(argv))) {
     return withHint(toUsageError(error, help), RESTORE_ONCE_HINT);
+  }
   // A container definition that was written for etcd passes its command line to this program.
   if (
     /(^|\/)etcd$/u.test(argv[0] ?? '') ||
     hintForEtcdFlag(/^--?([\w-]+)/u.exec(argv[0] ?? '')?.[1] ?? '') !== null
-  )
+  ) {
     return withHint(toUsageError(error, help), 'to run a node in place of etcd, use quorate start');
+  }
   const takesSettings = path[0] === 'start' || path[0] === 'config';
   return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);
 }

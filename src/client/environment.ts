@@ -44,8 +44,9 @@ function loginOf(env: Environment): ConnectOptions {
   const accessToken = variable(env, 'QUORATE_ACCESS_TOKEN');
   const login = variable(env, 'QUORATE_USER');
   if (login === undefined) return { accessToken };
-  if (accessToken !== undefined)
+  if (accessToken !== undefined) {
     throw invalidArgumentError('set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');
+  }
   const colon = login.indexOf(':');
   if (colon === -1) throw invalidArgumentError('QUORATE_USER must be NAME:PASSWORD');
   return { user: login.slice(0, colon), password: login.slice(colon + 1) };

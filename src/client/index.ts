@@ -194,8 +194,9 @@ async function readRejection(response: IncomingMessage): Promise<Parameters<Sock
       if (body.length > MAX_REJECTION_CHARACTERS) break;
     }
     const { code, message }: { readonly code?: unknown; readonly message?: unknown } = JSON.parse(body);
-    if (typeof code === 'string' && isErrorCode(code) && typeof message === 'string')
+    if (typeof code === 'string' && isErrorCode(code) && typeof message === 'string') {
       return [message, REJECTIONS[statusCode]];
+    }
   } catch {
     // The body is incomplete or not JSON, so only the status and the text so far can explain the rejection.
   }

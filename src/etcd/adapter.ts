@@ -121,9 +121,10 @@ export class EtcdAdapter {
     let principal: Principal | null = null;
     const admitAndNote: IdentifyCaller = (headers) => {
       const sender = admit(headers);
-      if (!('code' in sender))
+      if (!('code' in sender)) {
         principal =
           principal === null || principal === sender.principal ? sender.principal : SHARED_PRINCIPAL;
+      }
       return sender;
     };
     const { wait, remainingUs, schedule, openAccount } = this.#host;
@@ -170,8 +171,9 @@ export class EtcdAdapter {
     const method = METHODS_BY_GATEWAY_PATH.get(name);
     if (method === undefined) return sendPlainTextError(response, 404, 'Not Found');
     if (request.method !== 'POST') return sendPlainTextError(response, 405, 'Method Not Allowed');
-    if (name !== BROWSER_ALLOWED_PATH && isFromWebPage(request.headers))
+    if (name !== BROWSER_ALLOWED_PATH && isFromWebPage(request.headers)) {
       return sendPlainTextError(response, 403, CROSS_ORIGIN_MESSAGE);
+    }
     const { socket, headers } = request;
     if (socket.destroyed) return;
     const isAnonymous = this.#node.needsCredentials && ANONYMOUS_GATEWAY_PATHS.includes(path);
@@ -213,15 +215,18 @@ export class EtcdAdapter {
     const { maxConcurrentStreams } = this.#node.limits;
     if ('code' in sender) {
       const hasRoom = !connection.hasTooManyCalls && streams.size <= maxConcurrentStreams;
-      if (hasRoom && isUnauthenticatedWatch(path, sender))
+      if (hasRoom && isUnauthenticatedWatch(path, sender)) {
         return rejectWatches(stream, sender, meter, connection.host);
+      }
       return finishCall(stream, sender);
     }
-    if (isFromWebPage(headers))
+    if (isFromWebPage(headers)) {
       return finishCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
+    }
     const method = METHODS_BY_GRPC_PATH.get(path);
-    if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path))
+    if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path)) {
       connection.markAuthenticated(sender.principal);
+    }
     // REFUSED_STREAM tells the client that it may repeat the call.
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
     if (streams.size > maxConcurrentStreams) {

@@ -104,8 +104,9 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
 function oddNodesAmong(statuses: readonly NodeStatus[]): readonly string[] {
   const differs = (from: string, to: string): boolean => {
     const [one, other] = [from, to].map((id) => statuses.find((status) => status.id === id));
-    if (one !== undefined && other !== undefined)
+    if (one !== undefined && other !== undefined) {
       return one.cluster !== other.cluster || formatMemberIds(one) !== formatMemberIds(other);
+    }
     return one?.rejectedPeers.some(({ peer, code }) => peer === to && code === 'WRONG_CLUSTER') === true;
   };
   const all = [...new Set(statuses.flatMap(({ members }) => members.map(({ id }) => id)))];

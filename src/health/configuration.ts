@@ -95,8 +95,9 @@ export function checkBackupDirectory({ responding, unreachable }: HealthCheckInp
   const backupMs = Math.min(...responding.map(({ status }) => status.backupMsAgo ?? Infinity));
   const limitMs = threshold('archiveMs');
   // The job may read from a node that does not respond here.
-  if (unreachable.length > 0 || idleMs === Infinity || idleMs <= limitMs || backupMs < idleMs - limitMs)
+  if (unreachable.length > 0 || idleMs === Infinity || idleMs <= limitMs || backupMs < idleMs - limitMs) {
     return [];
+  }
   const what = `continuous archiving has been inactive for ${formatDuration(idleMs)}: check the backup job. If you disabled archiving, take a backup`;
   return [{ ...finding, what }];
 }
@@ -183,7 +184,7 @@ export function checkClientCredentials({ responding }: HealthCheckInput): readon
     if (same[0] !== credential) return [];
     const addresses = [...new Set(same.map(({ address }) => address))].join(', ');
     const fact = `the ${kind} of client ${user} at ${addresses} ${validMs === 0 ? 'has expired' : `expires in ${formatDuration(validMs)}`}`;
-    if (kind !== 'certificate')
+    if (kind !== 'certificate') {
       return [
         {
           cause: 'token-expiring',
@@ -192,6 +193,7 @@ export function checkClientCredentials({ responding }: HealthCheckInput): readon
           command: null,
         },
       ];
+    }
     const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory containing the cluster's ca.key, and deploy the new files to the client`;
     return [{ cause: 'client-certificate-expiring', nodes: [], what, command: null }];
   });

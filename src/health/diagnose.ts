@@ -134,8 +134,9 @@ function runChecks(facts: HealthCheckInput): readonly Finding[] {
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
   const { check } = FINDING_CAUSES[cause];
-  if (check === 'fails if the node responds')
+  if (check === 'fails if the node responds') {
     return statusesOf(report.nodes).some(({ id }) => nodes.includes(id));
+  }
   return check === 'fails';
 }
 

@@ -75,8 +75,9 @@ function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
   for (const member of group) {
     for (const { id } of facts.report.nodes) {
       if (group.has(id)) continue;
-      if (reports(member, id) || reports(id, member) || findPeerRejection(facts, member, id) !== undefined)
+      if (reports(member, id) || reports(id, member) || findPeerRejection(facts, member, id) !== undefined) {
         group.add(id);
+      }
     }
   }
   return [...group].toSorted();
@@ -95,8 +96,11 @@ function findPartition(facts: HealthCheckInput): NetworkPartition | null {
   const groups = new Map<string, readonly string[]>();
   for (const one of nodes) {
     const group = groupOf(facts, one.id);
-    if (nodes.some((other) => !group.includes(other.id) && checkLinkBetween(facts, one, other) === 'missing'))
+    if (
+      nodes.some((other) => !group.includes(other.id) && checkLinkBetween(facts, one, other) === 'missing')
+    ) {
       groups.set(group.join(), group);
+    }
   }
   const hasQuorum = (group: readonly string[]): boolean =>
     availableVoters(facts).filter(({ id }) => group.includes(id)).length >= facts.needed;

@@ -175,8 +175,9 @@ function checkNodeLifecyclePhase(
       },
     ];
   }
-  if (phase === 'retired')
+  if (phase === 'retired') {
     return [{ cause: 'node-repairing', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
+  }
   if (phase !== 'repairing' && votersWithoutData(facts).includes(id)) {
     const what = `${id} is running without its previous data, and cannot rejoin as a voter until there is a leader`;
     return [{ cause: 'node-repairing', nodes: [id], what, command: null }];
@@ -190,8 +191,9 @@ function checkNodeLifecyclePhase(
   }
   // A node that has stopped because of a fork is reported as `history-forked`.
   if (phase === 'serving' || (phase === 'forked' && status.forks.length > 0)) return [];
-  if (phase !== 'starting' || uptimeMs < threshold('startingMs'))
+  if (phase !== 'starting' || uptimeMs < threshold('startingMs')) {
     return [{ cause: 'node-not-serving', nodes: [id], what: state, command: null }];
+  }
   const what = `${id} has been starting for ${formatDuration(uptimeMs)}: ${waitingFor}`;
   const unlinked = status.members.find(({ linked }) => !linked);
   const command =
@@ -206,16 +208,18 @@ function checkFollowsLeader(facts: HealthCheckInput, { id, status }: RespondingN
     status.phase !== 'serving' ||
     isRejoiningVoter(facts, id, status) ||
     status.forks.length > 0
-  )
+  ) {
     return [];
+  }
   // A node that has lost its data rejoins under its name, while the membership still has its old identity as a voter.
   const isUnlinked = seenByLeader.some((member) => member.id === id && !member.linked);
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
   const what = `${leader} is the leader, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
   const rejection = findPeerRejection(facts, id, leader);
-  if (rejection !== undefined)
+  if (rejection !== undefined) {
     return [{ cause: 'node-isolated', nodes: [id], what: `${what}: ${rejection}`, command: null }];
+  }
   return [{ cause: 'node-isolated', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 

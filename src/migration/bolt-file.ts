@@ -72,8 +72,9 @@ export class BoltFile {
 
   #checkSha256(bytes: number): void {
     const hash = createHash('sha256');
-    for (let at = 0; at < bytes; at += READ_BYTES)
+    for (let at = 0; at < bytes; at += READ_BYTES) {
       hash.update(this.#read(at, Math.min(READ_BYTES, bytes - at)));
+    }
     if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('checksum mismatch');
   }
 
@@ -130,8 +131,9 @@ export class BoltFile {
     seen.add(number);
     const first = this.#read(number * this.#pageBytes, this.#pageBytes);
     const pages = 1 + this.#slice(first, 12, 4).readUInt32LE();
-    if (first.readBigUInt64LE(0) !== id || number + pages > this.#pageCount)
+    if (first.readBigUInt64LE(0) !== id || number + pages > this.#pageCount) {
       throw this.corrupt(`page ${id} has an invalid header`);
+    }
     return pages === 1 ? first : this.#read(number * this.#pageBytes, pages * this.#pageBytes);
   }
 
@@ -161,8 +163,9 @@ export class BoltFile {
 function isMeta(page: Buffer): boolean {
   if (page.length < META.end || page.readUInt32LE(META.magic) !== MAGIC) return false;
   let hash = 0xcb_f2_9c_e4_84_22_23_25n;
-  for (const byte of page.subarray(META.magic, META.checksum))
+  for (const byte of page.subarray(META.magic, META.checksum)) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x1_00_00_00_01_b3n);
+  }
   return (
     hash === page.readBigUInt64LE(META.checksum) &&
     page.readUInt32LE(META.version) === VERSION &&

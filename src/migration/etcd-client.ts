@@ -59,11 +59,12 @@ export class EtcdClient implements Disposable {
       } catch (error) {
         this.#signal.throwIfAborted();
         if (!(error instanceof EtcdError) || !isPassing(error)) throw error;
-        if (count >= this.#address.urls.length && performance.now() >= giveUpAt)
+        if (count >= this.#address.urls.length && performance.now() >= giveUpAt) {
           throw new QuorateError('UNAVAILABLE', error.message, {
             cause: error,
             details: { hint: UNREACHABLE_HINT },
           });
+        }
         await sleep(systemClock, RETRY_MS, this.#signal);
       }
     }
@@ -125,8 +126,9 @@ export function toMigrationError(error: unknown, who: string, loginHint: string)
   if (!(error instanceof EtcdError)) return error;
   const message = `${who} returned an error: ${error.message}`;
   const details = { hint: loginHint };
-  if (isEtcdError(error, 'permissionDenied'))
+  if (isEtcdError(error, 'permissionDenied')) {
     return new QuorateError('PERMISSION_DENIED', message, { details });
+  }
   const needsLogin = (['userEmpty', 'authFailed', 'userNotFound'] as const).some((name) =>
     isEtcdError(error, name),
   );

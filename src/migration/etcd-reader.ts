@@ -44,8 +44,9 @@ export async function mapConcurrently<T, R>(
   each: (item: T) => Promise<R>,
 ): Promise<R[]> {
   const results: R[] = [];
-  for (let at = 0; at < items.length; at += CONCURRENT_CALLS)
+  for (let at = 0; at < items.length; at += CONCURRENT_CALLS) {
     results.push(...(await Promise.all(items.slice(at, at + CONCURRENT_CALLS).map(each))));
+  }
   return results;
 }
 
@@ -71,8 +72,9 @@ export class EtcdReader {
     const response = await this.client.call(RANGE, request);
     const id = response.header?.cluster_id ?? 0n;
     this.#clusterId ??= id;
-    if (id !== this.#clusterId)
+    if (id !== this.#clusterId) {
       throw new QuorateError('WRONG_CLUSTER', 'the URLs belong to different clusters');
+    }
     return response;
   }
 
@@ -140,8 +142,9 @@ export class EtcdReader {
       let last = reached;
       for await (const response of this.client.stream(WATCH, { create_request: create })) {
         if (response.compact_revision > 0) throw etcdError('compacted');
-        if (response.canceled)
+        if (response.canceled) {
           throw new EtcdError(GRPC.UNAVAILABLE, `the watch was canceled: ${response.cancel_reason}`);
+        }
         const changes = response.events.flatMap(({ type, kv }) =>
           kv === undefined ? [] : { record: toRecord(kv), isDeletion: type === 'DELETE' },
         );

@@ -41,8 +41,9 @@ export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): M
   if (etcd.isEnabled) changes.push({ type: 'setEnabled', isOn: true });
   const result = applyChanges(rules, changes);
   if ('reason' in result) throw rulesError(`${result.reason} ${result.subject}`.trim());
-  if (changes.length > 0 && JSON.stringify([...paginateRules(result)].flat()).length > MAX_ACCESS_BYTES)
+  if (changes.length > 0 && JSON.stringify([...paginateRules(result)].flat()).length > MAX_ACCESS_BYTES) {
     throw rulesError(`the access rules would exceed ${MAX_ACCESS_BYTES} bytes`);
+  }
   if (changes.length > 0) {
     const count = (type: AccessChange['type']): number => changes.filter((each) => each.type === type).length;
     const login = etcd.isEnabled ? '; clients must authenticate, as in etcd' : '';
@@ -92,10 +93,11 @@ function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
       continue;
     }
     const isUsable = isPasswordHash(passwordHash);
-    if (!isUsable && passwordHash !== '')
+    if (!isUsable && passwordHash !== '') {
       notices.push(
         `the password of ${user} is not a bcrypt hash with a cost of at most 14; set it with quorate access password`,
       );
+    }
     yield { type: 'addUser', user, passwordHash: isUsable ? passwordHash : null };
     for (const role of roles) if (known.has(role)) yield { type: 'grantRole', user, role: encodeName(role) };
   }

@@ -30,8 +30,9 @@ export class EtcdSnapshot {
   constructor(file: BoltFile) {
     this.#file = file;
     const [anyEntry] = file.entriesBackwards('meta');
-    if (anyEntry === undefined)
+    if (anyEntry === undefined) {
       throw file.notOfEtcd('it is a database from another application, such as Consul or Vault');
+    }
   }
 
   /** Compaction may have removed the last change, if that was a deletion. */
@@ -57,8 +58,9 @@ export class EtcdSnapshot {
       if (text === '' || seen.has(text)) continue;
       seen.add(text);
       if (revision.length > REVISION_KEY_BYTES) continue;
-      if (record.modRevision !== this.#revisionOf(revision))
+      if (record.modRevision !== this.#revisionOf(revision)) {
         throw this.#file.corrupt('a record has an invalid revision');
+      }
       yield record;
     }
   }

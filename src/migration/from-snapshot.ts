@@ -13,15 +13,17 @@ export async function importSnapshot(job: ImportJob, fd: number, name: string): 
   const snapshot = new EtcdSnapshot(file);
   const { revision } = snapshot;
   const rules = job.skipsUsers ? NO_ETCD_RULES : snapshot.rules;
-  if (!file.hasChecksum)
+  if (!file.hasChecksum) {
     reporter.notice(
       `${name} has no checksum. A member database may be missing recent writes unless etcd was stopped cleanly`,
     );
+  }
   await beginImport(job, rules);
   for (const { id, seconds } of snapshot.leases()) await writer.addLease(id, toTtlMs(seconds));
   for (const record of snapshot.records()) {
-    if (record.lease !== NO_LEASE && !writer.leases.has(record.lease))
+    if (record.lease !== NO_LEASE && !writer.leases.has(record.lease)) {
       await writer.addLease(record.lease, toTtlMs(null));
+    }
     await writer.put(record);
     reporter.progress(`copying: ${writer.records.size} keys`);
   }

@@ -91,8 +91,9 @@ export class GrpcConnection {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     if (token !== '') metadata.set('token', token);
-    if (name !== 'Watch/Watch')
+    if (name !== 'Watch/Watch') {
       return this.#client.makeServerStreamRequest(path, encode, decode, request, metadata);
+    }
     // The end of the requests would end a watch.
     const watch = this.#client.makeBidiStreamRequest(path, encode, decode, metadata);
     watch.write(request);
@@ -108,8 +109,9 @@ export class GrpcConnection {
 }
 
 function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client {
-  if (protocol === 'http:')
+  if (protocol === 'http:') {
     return new Client(`dns:${hostname}:${port || 80}`, credentials.createInsecure(), OPTIONS);
+  }
   const host = hostname.replaceAll(/[[\]]/gu, '');
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => pem && Buffer.from(pem));
   const secure = credentials.createFromSecureContext(createSecureContext({ ca, cert, key }), {

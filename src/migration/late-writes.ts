@@ -28,8 +28,9 @@ export async function checkNoWritesAfterCutover(
         if (
           keys.size < MAX_SHOWN_KEYS &&
           (await source.isWrite(change, leaseOf(keyToLatin1(key)), endedLeases))
-        )
+        ) {
           keys.add(formatKeyForDisplay(key));
+        }
       }
     });
     if (reached === null) keys.add('unknown keys (history compacted)');

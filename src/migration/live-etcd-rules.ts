@@ -41,9 +41,11 @@ export class LiveEtcdRules {
   /** Returns the present rules. Fetches a snapshot unless etcd has no rules, or shows that they have not changed. */
   async read(): Promise<EtcdRules> {
     const version = await this.#version();
-    if (version === NO_RULES_VERSION) this.#known = { version, rules: NO_ETCD_RULES };
-    else if (!version.isComplete || version.text !== this.#known.version.text)
+    if (version === NO_RULES_VERSION) {
+      this.#known = { version, rules: NO_ETCD_RULES };
+    } else if (!version.isComplete || version.text !== this.#known.version.text) {
       this.#known = { version, rules: await this.#client.retry(() => this.#readFromSnapshot()) };
+    }
     return this.#known.rules;
   }
 

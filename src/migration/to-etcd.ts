@@ -86,16 +86,18 @@ export class EtcdExport {
     const waiters: KvRecord[] = [];
     for await (const page of readAll(this.#source, revision)) {
       const records = page.map(withLease);
-      for (const { key, lease: id } of records)
+      for (const { key, lease: id } of records) {
         if (id !== NO_LEASE) this.#leaseOfKey.set(keyToLatin1(key), id);
+      }
       // The other records have lost their lease since the revision.
       const alive = records.filter((record) => record.lease === NO_LEASE || this.#leases.has(record.lease));
       waiters.push(...alive.filter(isWaiter));
       for (const group of toTransactions(alive.filter((record) => !isWaiter(record)))) await this.#put(group);
       this.#reporter.progress(`copying: ${this.#keyCount} of ${total} keys`);
     }
-    for (const waiter of waiters.toSorted((a, b) => a.createRevision - b.createRevision))
+    for (const waiter of waiters.toSorted((a, b) => a.createRevision - b.createRevision)) {
       await this.#put([waiter]);
+    }
     this.#warnOfJobs();
     await this.#compare();
     const leaseOf = (text: string): bigint => this.#leaseOfKey.get(text) ?? NO_LEASE;
@@ -188,8 +190,9 @@ export class EtcdExport {
   }
 
   #addHashes(digest: SetDigest, records: readonly KvRecord[]): void {
-    for (const record of records)
+    for (const record of records) {
       digest.add(this.#hasher.hash({ ...record, createRevision: 0, modRevision: 0, version: 0 }));
+    }
   }
 
   async #compare(): Promise<void> {
@@ -222,11 +225,12 @@ function renewalTime(seconds: number): number {
 }
 
 async function* readAll(reader: EtcdReader, revision: Revision): AsyncGenerator<readonly KvRecord[]> {
-  for await (const listed of reader.list(revision))
+  for await (const listed of reader.list(revision)) {
     yield* reader.fetch(
       listed.map(({ key }) => key),
       revision,
     );
+  }
 }
 
 /** Whether the key waits in a lock or election of etcd. Their order is that of the create revisions, and must stay. */

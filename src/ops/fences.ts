@@ -31,8 +31,9 @@ export const fenceSet = defineOp({
   request: { prefix: 'fencedPrefix', waitQueue: 'key' },
   response: {},
   check: ({ prefix, waitQueue }) => {
-    if (Math.max(prefix.length, waitQueue.length) > MAX_FENCE_KEY_BYTES)
+    if (Math.max(prefix.length, waitQueue.length) > MAX_FENCE_KEY_BYTES) {
       return `a fenced prefix and its lock name must not exceed ${MAX_FENCE_KEY_BYTES} bytes`;
+    }
     // If one began with the other, a client could need the lock's token to add its own key to the wait queue.
     return prefix.every((byte, at) => byte === (waitQueue[at] ?? byte))
       ? 'the fenced prefix must not overlap the keys of its own lock or election'

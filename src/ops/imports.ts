@@ -47,8 +47,9 @@ export const importBatch = defineOp({
   response: {},
   check({ leases, records }) {
     if (leases.some(({ id }) => id === NO_LEASE)) return 'imported lease ID cannot be 0';
-    if (records.some(({ modRevision, version }) => Math.max(modRevision, version) > MAX_IMPORTED_NUMBER))
+    if (records.some(({ modRevision, version }) => Math.max(modRevision, version) > MAX_IMPORTED_NUMBER)) {
       return 'imported versions and revisions must be at most 4e15';
+    }
     const areValid = records.every(
       ({ createRevision, modRevision, version }) =>
         createRevision >= 1 && modRevision >= createRevision && version >= 1,

@@ -305,8 +305,9 @@ function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
       return reconfigure(core, input, now);
     case 'fetched':
       if (core.fetches.applyFetch === input.fetch) return onEntriesFetchedForApply(core, input.entries);
-      if (core.pendingPull?.fetch === input.fetch)
+      if (core.pendingPull?.fetch === input.fetch) {
         return sendFetchedPullEntries(core, core.pendingPull, input.entries);
+      }
       return onEntriesFetchedForPeer(core, input.fetch, input.entries);
     case 'link':
       return onLinkChange(core, input.peer, input.up, now);
@@ -400,8 +401,9 @@ function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): vo
 function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
   const { announced } = core;
   const role = core.role.kind;
-  if (announced.term === core.currentTerm && announced.leader === core.leader && announced.role === role)
+  if (announced.term === core.currentTerm && announced.leader === core.leader && announced.role === role) {
     return null;
+  }
   const isTransfer = core.leader === null && core.transferTerm === core.currentTerm;
   core.announced = { term: core.currentTerm, leader: core.leader, role, isTransfer };
   return core.announced;

@@ -379,11 +379,12 @@ export class DataDirectory {
   async bootstrapRecoveredCluster(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
     const { id, last, membership } = snapshot;
     // The snapshot is about to become the only copy of the data.
-    if (!(await this.#snapshots.isIntact(snapshot)))
+    if (!(await this.#snapshots.isIntact(snapshot))) {
       throw ioError(
         `${this.#parts.handle.path} is missing the initial snapshot for the recovered cluster`,
         new Error('verification failed after writing'),
       );
+    }
     const first = { index: last.index, membership };
     await this.#updateIdentityFile({ genesis, membership: first, memberSince: 0, retired: null });
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([id])));
@@ -414,8 +415,9 @@ export class DataDirectory {
       own !== null &&
       leaderLog !== null &&
       own.lastIndex <= (lastSharedIndex(own, leaderLog) ?? 0)
-    )
+    ) {
       await this.#updateIdentityFile({ retired: { ...retired, isLogCovered: true } });
+    }
     await this.replaceWithEmpty(reason);
   }
 
@@ -543,10 +545,11 @@ export class DataDirectory {
     });
     // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the original cluster's.
     const { genesis, memberSince } = this.#identity;
-    if (memberSince === 0 && this.#log.baseIndex <= (genesis?.recoveryOrigin?.lastIndex ?? -1))
+    if (memberSince === 0 && this.#log.baseIndex <= (genesis?.recoveryOrigin?.lastIndex ?? -1)) {
       throw (
         this.#snapshots.readError ?? corruptError(`${handle.path} is missing the initial cluster snapshot`)
       );
+    }
     return this.#log;
   }
 
@@ -566,8 +569,9 @@ export class DataDirectory {
       }
       await assertKnownFormats(next, (await next.list()) ?? []);
       const found = await readIdentity(next, nodeId, this.#parts.options.levels);
-      if (found?.incarnation !== this.#identity.incarnation)
+      if (found?.incarnation !== this.#identity.incarnation) {
         throw pathDeletedError(`${next.path}/${IDENTITY_FILE}`);
+      }
       await checkContents(next, this.#snapshots);
     } catch (error) {
       throw toUnusableDirectoryError(next.path, error);

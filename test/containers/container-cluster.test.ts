@@ -45,10 +45,11 @@ test(
     await expect(cluster.leader()).rejects.toThrow('killed: n2; paused: n1');
     await expect(cluster.pause('n2')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     await expect(cluster.cutLink('n3', 'n3')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    for (const method of ['cutLink', 'isolateClients', 'pause', 'resume'] as const)
+    for (const method of ['cutLink', 'isolateClients', 'pause', 'resume'] as const) {
       await expect(Reflect.apply(cluster[method], cluster, ['n1', 'n2', 'n3'])).rejects.toThrow(
         'too many arguments',
       );
+    }
     await cluster.restart('n1');
     await db.put('last', 'write');
     await db.close();

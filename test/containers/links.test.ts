@@ -184,7 +184,8 @@ function others(cluster: Cluster<Containers>, node: FaultNode): readonly FaultNo
 
 function five(nodes: readonly FaultNode[]): Five {
   const [n1, n2, n3, n4, n5] = nodes;
-  if (n1 === undefined || n2 === undefined || n3 === undefined || n4 === undefined || n5 === undefined)
+  if (n1 === undefined || n2 === undefined || n3 === undefined || n4 === undefined || n5 === undefined) {
     throw new Error('five nodes were asked for');
+  }
   return [n1, n2, n3, n4, n5];
 }

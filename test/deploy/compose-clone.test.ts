@@ -75,13 +75,14 @@ async function quorateIn(service: string, ...args: readonly string[]): Promise<s
 }
 
 async function untilReady(addresses: readonly string[]): Promise<void> {
-  for (const address of addresses)
+  for (const address of addresses) {
     await waitFor(`a ready node at ${address}`, () =>
       fetch(`http://${address}/readyz`).then(
         ({ ok }) => ok || undefined,
         () => undefined,
       ),
     );
+  }
 }
 
 test.each([

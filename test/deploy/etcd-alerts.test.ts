@@ -75,8 +75,9 @@ testOverTrials(
       withLeader: 3,
       size: sum('etcd_mvcc_db_total_size_in_bytes', id),
     });
-    for (const traffic of ['client_grpc_received', 'client_grpc_sent', 'peer_received', 'peer_sent'])
+    for (const traffic of ['client_grpc_received', 'client_grpc_sent', 'peer_received', 'peer_sent']) {
       expect(sum(`etcd_network_${traffic}_bytes_total`, id), traffic).toBeGreaterThan(1_000);
+    }
   },
 );
 

@@ -51,8 +51,9 @@ test(
     let calls = 0;
     const over = new AbortController();
     const load = (async () => {
-      for (; !over.signal.aborted; calls += 1)
+      for (; !over.signal.aborted; calls += 1) {
         await db.put('count', String(calls)).catch((cause) => failures.push(cause));
+      }
     })();
     for (const node of cluster.nodes) {
       await node.stop();

@@ -29,8 +29,9 @@ function exampleFor(cluster: Cluster, address: string, prefix: string): string {
     .replace(`/etc/nginx/${NAME}.crt`, path.join(certs, 'tls.crt'))
     .replace(`/etc/nginx/${NAME}.key`, path.join(certs, 'tls.key'))
     .replace('/etc/nginx/quorate-ca.crt', path.join(certs, 'ca.crt'));
-  for (const [at, { client }] of cluster.nodes.entries())
+  for (const [at, { client }] of cluster.nodes.entries()) {
     text = text.replace(`10.0.0.${at + 1}:7400`, client);
+  }
   if (prefix === '') return text;
   const [, locations] = /```nginx\n(.*?)```/su.exec(readText('cluster/nginx/README.md')) ?? [];
   return `${text.slice(0, text.indexOf('location / {'))}${locations}}`;

@@ -25,8 +25,9 @@ test('Patroni becomes the leader with a password, and logs in again when its tok
     'user add patroni:second',
     'user grant-role patroni patroni',
     'auth enable',
-  ])
+  ]) {
     await etcdctl(cluster.nodes, ...command.split(' '));
+  }
   const programs = await Programs.prepare();
   const [address = '', api = ''] = (await freeAddresses(2)).map(String);
   const stores = cluster.nodes.map(({ client }) => client);

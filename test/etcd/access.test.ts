@@ -69,8 +69,9 @@ test('a principal uses only its own keys and leases, and the audit log has each 
   expect(await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 7 })).toBe('OK');
   expect(await node.call('ops', 'KV/Put', { 1: 'other/a', 2: 'a secret', 3: 7 })).toBe('OK');
   expect(await node.call('app', 'KV/Put', { 1: 'app/a', 2: 'a secret' })).toBe('OK');
-  for (const [method, request] of ON_OTHER_KEYS)
+  for (const [method, request] of ON_OTHER_KEYS) {
     expect(await node.call('app', method, request), method).toBe(DENIED);
+  }
 
   const inspected = await node.http('reader', '/v3/lease/timetolive', { ID: 7, keys: true });
   expect(inspected).toMatchObject({ status: 403 });
@@ -109,8 +110,9 @@ test('an open watch is canceled when the rules no longer allow it', async () => 
 });
 
 test('actions on the cluster need their permission, and are in the audit log', async () => {
-  for (const [method, request] of ON_THE_CLUSTER)
+  for (const [method, request] of ON_THE_CLUSTER) {
     expect(await node.call('writer', method, request), method).toBe(DENIED);
+  }
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
   expect(await node.call('ops', 'Maintenance/Snapshot')).toBe('OK');
   expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://u:secret@10.0.0.9:7401' })).toBe('OK');
@@ -193,8 +195,9 @@ test('a snapshot that its client has cancelled is not a backup', async () => {
 
 test('behind a proxy, the audit log has the address of each client that uses a token', async () => {
   const addresses = ['10.0.0.7', '10.0.0.8'];
-  for (const address of addresses)
+  for (const address of addresses) {
     await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, address);
+  }
   expect(await node.trailUntil('app/10.0.0.8')).toMatchObject(
     addresses.map((address) => ({ principal: 'user:app', address })),
   );

@@ -26,8 +26,9 @@ async function enableAuth(nodes: readonly LocalNode[]): Promise<void> {
     'user add app:second',
     'user grant-role app app',
     'auth enable',
-  ])
+  ]) {
     await etcdctl(nodes, ...command.split(' '));
+  }
 }
 
 test('etcdctl manages users and roles, and has the permissions of its user', async () => {

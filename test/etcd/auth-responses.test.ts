@@ -63,11 +63,13 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask(null, rpc.USER_LIST, {});
     await both.ask(null, rpc.ROLE_LIST, {});
     for (const user of ['bob', 'missing', '']) {
-      for (const role of ['bob', 'bob', 'root', 'Ann Lee', 'missing', ''])
+      for (const role of ['bob', 'bob', 'root', 'Ann Lee', 'missing', '']) {
         await both.ask(null, rpc.GRANT_ROLE, { user, role });
+      }
       await both.ask(null, rpc.USER_GET, { name: user });
-      for (const role of ['root', 'root', 'missing', ''])
+      for (const role of ['root', 'root', 'missing', '']) {
         await both.ask(null, rpc.REVOKE_ROLE, { name: user, role });
+      }
       await both.ask(null, rpc.CHANGE_PASSWORD, { name: user, password: 'second' });
       await both.ask(null, rpc.AUTH_STATUS, {});
     }
@@ -90,8 +92,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     const ranges = [['m'], ['a', 'c'], ['k', '\0'], ['\0', '\0'], ['\u00FF', '\u00FF\u00FF']];
     const invalid = [[''], ['', '\0'], ['', 'a'], ['c', 'a'], ['c', 'c']];
     for (const type of ['WRITE', 'READ', 'READWRITE'] as const) {
-      for (const [key = '', end] of [...ranges, ...invalid])
+      for (const [key = '', end] of [...ranges, ...invalid]) {
         await both.ask(null, rpc.GRANT_PERMISSION, { name, perm: perm(type, key, end) });
+      }
       await both.ask(null, rpc.ROLE_GET, { role });
     }
     await both.ask(null, rpc.GRANT_PERMISSION, { name, perm: perm('READ', 'a', 'b') });
@@ -103,8 +106,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
       await both.ask(null, rpc.REVOKE_PERMISSION, { role: other, key: bytes('a') });
       await both.ask(null, rpc.REVOKE_PERMISSION, { role: other });
     }
-    for (const [key = '', end = ''] of [['a'], ['b'], ...invalid, ...ranges, ...ranges])
+    for (const [key = '', end = ''] of [['a'], ['b'], ...invalid, ...ranges, ...ranges]) {
       await both.ask(null, rpc.REVOKE_PERMISSION, { role, key: bytes(key), range_end: bytes(end) });
+    }
     await both.ask(null, rpc.ROLE_GET, { role });
     await both.ask(null, rpc.AUTH_STATUS, {});
     same();
@@ -143,8 +147,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask('root', rpc.CHANGE_PASSWORD, { name: 'bob', hashedPassword });
     await both.ask('bob', rpc.USER_GET, { name: 'bob' });
     await both.ask('root', rpc.AUTH_STATUS, {});
-    for (const password of ['second', BCRYPT_HASH, 'from etcd', 'from etcd'])
+    for (const password of ['second', BCRYPT_HASH, 'from etcd', 'from etcd']) {
       await both.logIn('bob', password);
+    }
     await both.ask('bob', rpc.USER_GET, { name: 'bob' });
     await both.ask('root', rpc.AUTH_STATUS, {});
     await both.ask('root', rpc.CHANGE_PASSWORD, { name: 'bob', password: 'third', hashedPassword });
@@ -169,7 +174,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await addUser('none');
     await both.ask('root', rpc.GRANT_ROLE, { user: 'app', role: 'reader' });
     const ranges = [['app/a'], ['app/', 'app0'], ['app/', 'app1'], ['b', 'd'], ['b', 'e'], ['d'], ['w']];
-    for (const user of ['app', 'reader', 'all', 'none'])
+    for (const user of ['app', 'reader', 'all', 'none']) {
       for (const [key = '', end] of [...ranges, ['y', '\0'], ['w', '\0']]) {
         await both.ask(user, rpc.PUT, put(key));
         await both.ask(user, rpc.PUT, put(key, '', { prev_kv: true }));
@@ -180,6 +185,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
         await both.ask(user, rpc.DELETE, { ...keys(key, end), prev_kv: true });
         await both.ask(user, rpc.DELETE, keys(key, end));
       }
+    }
     same();
   });
 

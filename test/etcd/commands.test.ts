@@ -160,8 +160,9 @@ test('members are listed, added and removed', async () => {
     [['member', 'update', number, '--peer-urls=http://10.0.0.9:0'], 'given member URLs are invalid'],
     [['member', 'remove', '1234'], 'member not found'],
   ] as const;
-  for (const [args, reason] of rejected)
+  for (const [args, reason] of rejected) {
     expect(await etcdctl(cluster, args)).toMatchObject({ code: 1, output: expect.stringContaining(reason) });
+  }
   const [added] = await all(cluster, 'member add n4 --peer-urls=http://10.0.0.4:7401');
   expect(added).toContain('added to cluster');
   await waitFor('the removal', async () => {

@@ -49,8 +49,9 @@ test('a connection takes further calls while a response of 12 MB waits for its c
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();
   const body = Buffer.alloc(1_000_000);
-  for (let count = 0; count < 12; count += 1)
+  for (let count = 0; count < 12; count += 1) {
     await fetch(`http://${node.client}/v1/kv/k${count}`, { method: 'PUT', body });
+  }
   const session = connect(`http://${node.client}`);
   const range = session.request({ ':method': 'POST', ':path': '/etcdserverpb.KV/Range' }).pause();
   // The keys from `k` to `l`.

@@ -160,8 +160,9 @@ test('over a WebSocket, a request with an invalid field fails, and the others of
   const heard = new Map<number, string>();
   socket.on('message', (data: Buffer) => {
     const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
-    for (const each of frame.ok ? frame.value : [])
+    for (const each of frame.ok ? frame.value : []) {
       if ('id' in each) heard.set(each.id, each.type === 'failed' ? each.code : each.type);
+    }
   });
   // The node decodes a large frame in another way than a small one.
   for (const last of [read(9, 0), read(9, 0, [GET, Array<Buffer>(20).fill(LONG.subarray(0, 4_096))])]) {

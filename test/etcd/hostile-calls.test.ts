@@ -202,8 +202,9 @@ test('a web page can do no more through the etcd API than through /v1', async ()
   ];
   const more = ['cluster/member/remove', 'maintenance/snapshot', 'maintenance/transfer-leadership'];
   const rejected = [...paths, ...more].flatMap((path) => [`/v3/${path}`, `/v3beta/${path}`]);
-  for (const path of ['/v1/compact', '/v1/init', ...rejected])
+  for (const path of ['/v1/compact', '/v1/init', ...rejected]) {
     expect(await post(path, { origin }), path).toBe(403);
+  }
   expect(await post('/v3/kv/range', { origin })).toBe(200);
   expect(await post('/v3/kv/put', { origin, 'quorate-request': '1' })).toBe(200);
   expect(await post('/v3/kv/put', {})).toBe(200);

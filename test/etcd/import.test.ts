@@ -79,8 +79,9 @@ async function fill(etcd: EtcdProcess): Promise<Ctl> {
     `put app/held 1 --lease=${LEASE.toString(16)}`,
     'put gone 1',
     'del gone',
-  ])
+  ]) {
     await ctl(words);
+  }
   return ctl;
 }
 
@@ -124,8 +125,9 @@ test('an import follows a running etcd through a compaction and the loss of the 
     code: 0,
     out: expect.stringContaining('602 keys and 2 leases at revision 18'),
   });
-  for (const { client } of cluster.nodes)
+  for (const { client } of cluster.nodes) {
     expect(await contentOf(ctlOf(client))).toBe(await importedContentOf(source));
+  }
   const target = ctlOf(leader.client);
   expect(await target(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
   await expect(target('get a --rev=18')).rejects.toThrow('compacted');
@@ -156,8 +158,9 @@ test('an interrupted import rejects clients after a restart, and can be given up
   });
   await node.kill9();
   await node.start();
-  for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.dir, 'half.snap')}`])
+  for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.dir, 'half.snap')}`]) {
     expect((await run(cluster, words)).err).toContain('IMPORTING');
+  }
   expect((await run(cluster, 'import abort')).out).toContain('import aborted');
   expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 2\n"More" : false\n"Count" : 0\n');
 
@@ -322,8 +325,9 @@ test('a role with two permissions for the same range keeps both permissions', as
   const source = ctlOf(etcd.client);
   await source('role add app');
   // etcd replaces only the first permission that begins with a key.
-  for (const words of ['read a z', 'write a b', 'read a b'])
+  for (const words of ['read a z', 'write a b', 'read a b']) {
     await source(`role grant-permission app ${words}`);
+  }
   const both = /KV Read:[^]*\[a, b\)[^]*KV Write:[^]*\[a, b\)/u;
   expect(await source('role get app')).toMatch(both);
   expect(await run(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`)).toMatchObject({
@@ -358,8 +362,13 @@ test('a rollback keeps keys, leases and the order of waiters, and no revision de
     (await source(`lease grant ${seconds}`)).split(' ')[1] ?? '';
   const late = await grant(600);
   const early = await grant(600);
-  for (const words of ['put a 1', 'put a 2', ...[early, late].map((id) => `put lock/${id} x --lease=${id}`)])
+  for (const words of [
+    'put a 1',
+    'put a 2',
+    ...[early, late].map((id) => `put lock/${id} x --lease=${id}`),
+  ]) {
     await source(words);
+  }
   await using empty = await EtcdProcess.start(program);
   const { code, err } = await run(cluster, `export etcd --to ${empty.client}`);
   const [, step = ''] = /etcdutl (snapshot restore .*--mark-compacted)/u.exec(err) ?? [];
@@ -433,8 +442,9 @@ test('an import skips an unresponsive endpoint, and reads a page of more than 4 
   await using other = await startCluster({ nodes: 1 });
   const [silent = expect.unreachable('one node')] = other.nodes;
   silent.pause();
-  for (const key of 'abcdefgh')
+  for (const key of 'abcdefgh') {
     await post(etcd, 'kv/put', { key: btoa(key), value: btoa('x'.repeat(700_000)) });
+  }
   expect(
     await run(cluster, `import etcd --from ${silent.client},${etcd.client} --idle-timeout 1s`),
   ).toMatchObject({ code: 0, out: expect.stringContaining('8 keys') });

@@ -39,8 +39,9 @@ test('a connection without a valid token is slowed down, and can still log in', 
   const begunAt = performance.now();
   const flood = async (): Promise<void> => {
     const session = node.connect();
-    for (let round = 0; round < 20; round += 1)
+    for (let round = 0; round < 20; round += 1) {
       await Promise.all(Array.from({ length: 100 }, () => node.open('former', 'KV/Range', session).end({})));
+    }
     expect(await node.open('ops', 'KV/Range', session).end({ 1: 'a' })).toBe('OK');
   };
   await Promise.all([flood(), flood()]);

@@ -22,8 +22,9 @@ async function watching(connection: EtcdConnection, key: string, count = 1) {
   const stream = connection.open(WATCH);
   const responses = stream.responses[Symbol.asyncIterator]();
   for (let sent = 0; sent < count; sent += 1) stream.send({ create_request: { key: bytes(key) } });
-  for (let created = 0; created < count; created += 1)
+  for (let created = 0; created < count; created += 1) {
     expect((await responses.next()).value).toMatchObject({ created: true, canceled: false });
+  }
   return { stream, next: async () => (await responses.next()).value };
 }
 
@@ -178,7 +179,8 @@ describe('with the default settings', { tags: ['long'] }, () => {
       Array.from({ length: 2_000 }, async (_, at) => await connection.call(PUT, put(`p${at}`))),
     );
     await connection.call(PUT, put('w'));
-    for (const { next } of [...streams, ...Array<typeof many>(5_000).fill(many)])
+    for (const { next } of [...streams, ...Array<typeof many>(5_000).fill(many)]) {
       expect((await next())?.events).toHaveLength(1);
+    }
   });
 });

@@ -90,8 +90,9 @@ class Dialogue {
   readonly #labels = new Map<string, string>();
 
   constructor(nodes: readonly Node[]) {
-    for (const { id, client, peer } of nodes)
+    for (const { id, client, peer } of nodes) {
       this.#labels.set(client, `${id}-client`).set(peer, `${id}-peer`);
+    }
   }
 
   label(id: string, label: string): void {
@@ -167,8 +168,9 @@ const statusOf = (node: Node): Promise<Response> => post(node, 'maintenance/stat
 
 async function changeMembers(servers: Servers): Promise<readonly string[]> {
   const [n1, n2, n3, n4] = servers.nodes;
-  if (n1 === undefined || n2 === undefined || n3 === undefined || n4 === undefined)
+  if (n1 === undefined || n2 === undefined || n3 === undefined || n4 === undefined) {
     throw new Error('too few nodes');
+  }
   const dialogue = new Dialogue(servers.nodes);
   const untilListed = (count: number): Promise<Response> =>
     waitFor(`${count} started members`, async () => {
@@ -185,8 +187,9 @@ async function changeMembers(servers: Servers): Promise<readonly string[]> {
     return (await statusOf(n2)).leader === idOf(n1) ? true : undefined;
   });
 
-  for (const url of ['', '10.0.0.4:2380', 'http://h', 'http://h:1/', 'ftp://h:1', `http://${n3.peer}`])
+  for (const url of ['', '10.0.0.4:2380', 'http://h', 'http://h:1/', 'ftp://h:1', `http://${n3.peer}`]) {
     await dialogue.ask(n2, 'cluster/member/add', { peerURLs: [url] });
+  }
   for (const ID of ['0', '5']) {
     for (const method of ['remove', 'promote']) await dialogue.ask(n2, `cluster/member/${method}`, { ID });
     await dialogue.ask(n2, 'cluster/member/update', { ID, peerURLs: ['http://h:1'] });
@@ -196,13 +199,15 @@ async function changeMembers(servers: Servers): Promise<readonly string[]> {
   const unstarted = hex(
     await dialogue.etcdctl(n2, 'member add n4 --peer-urls=http://10.0.0.4:2380', 'first'),
   );
-  for (const line of ['list', `promote ${unstarted}`, `remove ${unstarted}`, `remove ${unstarted}`, 'list'])
+  for (const line of ['list', `promote ${unstarted}`, `remove ${unstarted}`, `remove ${unstarted}`, 'list']) {
     await dialogue.etcdctl(n2, `member ${line}`);
+  }
 
   const peerURLs = [' https://b.invalid:1', 'HTTP://a.invalid:80'];
   const moved = await dialogue.ask(n2, 'cluster/member/add', { peerURLs }, 'second');
-  for (const peer of [n1.peer, 'c.invalid:1'])
+  for (const peer of [n1.peer, 'c.invalid:1']) {
     await dialogue.ask(n2, 'cluster/member/update', { ID: moved, peerURLs: [`http://${peer}`] });
+  }
   await dialogue.ask(n2, 'cluster/member/remove', { ID: moved });
 
   // No learner is updated, because etcd then lists it as a voter by mistake.

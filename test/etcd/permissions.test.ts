@@ -109,8 +109,9 @@ async function isAllowed(send: () => Promise<unknown>): Promise<boolean> {
 test('every protocol allows exactly the requests that the rules allow', async () => {
   await using cluster = await startCluster();
   const [forSdk, forHttp, forGrpc] = cluster.nodes;
-  if (forSdk === undefined || forHttp === undefined || forGrpc === undefined)
+  if (forSdk === undefined || forHttp === undefined || forGrpc === undefined) {
     expect.unreachable('there are three nodes');
+  }
   const access = async (input: string, ...words: readonly string[]): Promise<void> => {
     const line = ['access', ...words, '--endpoints', cluster.endpoints, '--user', 'root:secret'];
     expect(await quorate(line, { input })).toMatchObject({ code: 0 });
@@ -144,7 +145,7 @@ test('every protocol allows exactly the requests that the rules allow', async ()
     );
     const has = (permission: string) => (key: string) =>
       grants.some((each) => each.permission.includes(permission) && each.keys.covers.includes(key));
-    for (const key of LETTERS)
+    for (const key of LETTERS) {
       for (const [kind, { reads, writes, sends }] of Object.entries(
         requestsFor(key, { sdk, http, grpc, login: { token } }),
       )) {
@@ -152,6 +153,7 @@ test('every protocol allows exactly the requests that the rules allow', async ()
         expect(await Promise.all(sends.map(isAllowed)), `${kind} ${key}`).toEqual(sends.map(() => expected));
         outcomes.add(`${kind} ${expected}`);
       }
+    }
   });
   await fc.assert(property, { numRuns: 20, seed: 1, endOnFailure: true });
   expect(outcomes.size, 'each kind of request was allowed and rejected').toBe(12);

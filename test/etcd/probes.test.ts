@@ -27,8 +27,9 @@ test('a healthy node responds to every probe as etcd does', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();
-  for (const target of [...PATHS, '/health'].flatMap((path) => QUERIES.map((query) => path + query)))
+  for (const target of [...PATHS, '/health'].flatMap((path) => QUERIES.map((query) => path + query))) {
     expect(sorted(await probe(node, target)), target).toEqual(sorted(await probe(etcd, target)));
+  }
 });
 
 test('a node without a quorum fails only the checks that need one', async () => {
@@ -46,8 +47,9 @@ test('a node without a quorum fails only the checks that need one', async () => 
     '/health': '503\n{"health":"false","reason":"RAFT NO LEADER"}',
     '/health?serializable=true&exclude=NOSPACE': '200\n{"health":"true","reason":""}',
   };
-  for (const [target, response] of Object.entries(expected))
+  for (const [target, response] of Object.entries(expected)) {
     expect(await probe(node, target), target).toBe(response);
+  }
 });
 
 test('no probe fails because a node is busy with writes', async () => {
@@ -58,8 +60,9 @@ test('no probe fails because a node is busy with writes', async () => {
     while (!probed.signal.aborted) await db.put(String(at), 'x'.repeat(1_000));
   });
   const responses = new Set<string>();
-  for (let round = 0; round < 50; round += 1)
+  for (let round = 0; round < 50; round += 1) {
     for (const node of cluster.nodes) responses.add(await probe(node, '/readyz'));
+  }
   probed.abort();
   await Promise.all(writers);
   expect([...responses]).toEqual(['200\nok']);

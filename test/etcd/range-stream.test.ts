@@ -59,10 +59,11 @@ test('the merged responses of RangeStream equal the response of Range', async ()
   await using cluster = await startCluster({ nodes: 1, args: ['--max-page-records', '10'] });
   using connection = new EtcdConnection((await cluster.leader()).client);
   await fill(connection);
-  for (const request of REQUESTS)
+  for (const request of REQUESTS) {
     expect(await outcomeOf(merged(connection, request)), JSON.stringify(request)).toEqual(
       await outcomeOf(connection.call(RANGE, request)),
     );
+  }
   expect(await outcomeOf(merged(connection, keys('k', 'l', { sort_order: 'DESCEND' })))).toBe(
     '12 RangeStream does not support custom sort orders',
   );

@@ -212,8 +212,9 @@ test('comparisons', async () => {
         compare('a', 'c'),
         compare('x', '\0'),
         compare('c', 'a'),
-      ])
+      ]) {
         await both.ask(TXN, { compare: [each] });
+      }
     }
   }
   same();

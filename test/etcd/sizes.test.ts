@@ -43,8 +43,9 @@ afterAll(async () => {
 
 /** Returns a response without the ids of its server, and with hashes in place of long keys and values. */
 function comparable(value: unknown): unknown {
-  if (value instanceof Uint8Array)
+  if (value instanceof Uint8Array) {
     return value.length < 32 ? Buffer.from(value).toString() : createHash('sha1').update(value).digest('hex');
+  }
   if (Array.isArray(value)) return value.map(comparable);
   if (typeof value !== 'object' || value === null) return value;
   if ('cluster_id' in value && 'revision' in value) return value.revision;
@@ -132,8 +133,9 @@ test('a key may have 32 KiB, and only the size of a request limits values', asyn
   await same(PUT, put('kv', 'v'.repeat(1_573_000)), 'etcdserver: request is too large');
   await same(DELETE, { ...keys('k'.repeat(32 * KIB)), prev_kv: true });
   // docs/reference/etcd-compatibility.md lists this difference.
-  for (const length of [32 * KIB + 1, 1_500_000])
+  for (const length of [32 * KIB + 1, 1_500_000]) {
     await expect(servers[1]?.call(PUT, put('k'.repeat(length), ''))).rejects.toThrow('request is too large');
+  }
   await same(RANGE, keys('k', 'l'));
 });
 

@@ -78,8 +78,9 @@ test('all events of a large revision are in one response, unless the client acce
     for (const name of 'abcdefghijkl') await connection.call(PUT, { key: bytes(name), value });
     const stream = connection.open(WATCH);
     // The fragments of the first watch must not be mixed with those of the second.
-    for (const id of [1n, 2n])
+    for (const id of [1n, 2n]) {
       stream.send({ create_request: { ...range, prev_kv: true, fragment, watch_id: id } });
+    }
     const counts: number[] = [];
     for await (const response of stream.responses) {
       if (!response.created) counts.push(response.events.length);
@@ -112,8 +113,9 @@ test.each(['killed', 'paused'])(
 
     await Promise.all(others.map((node) => (fault === 'killed' ? node.start() : cluster.resume(node))));
     await (await cluster.connect()).put('a', '1');
-    for (const { responses } of [before, during])
+    for (const { responses } of [before, during]) {
       expect((await responses.next()).value).toMatchObject({ events: [{ type: 'PUT' }] });
+    }
   },
 );
 
@@ -194,8 +196,9 @@ test('a batch has at most 1,000 revisions, and its header is never ahead of its 
   await using cluster = await startCluster({ nodes: 1 });
   using client = new EtcdClient(cluster.nodes);
   const base = await client.revision();
-  for (let round = 0; round < 12; round += 1)
+  for (let round = 0; round < 12; round += 1) {
     await Promise.all(Array.from({ length: 100 }, async () => await client.put('a').value('')));
+  }
   for (let count = 0; count < 3; count += 1) await client.put('b').value(Buffer.alloc(700_000));
   using stream = await WatchStream.open(client);
   stream.ask({ create_request: { ...ALL, start_revision: base + 1 } });

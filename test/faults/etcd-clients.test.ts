@@ -93,11 +93,15 @@ async function step(client: RecordedClient): Promise<void> {
   const kind = Math.random();
   lastValue += 1;
   const value = String(lastValue);
-  if (kind < 0.4) await client.get(key);
-  else if (kind < 0.7) await client.put(key, value);
-  else if (kind < 0.9)
+  if (kind < 0.4) {
+    await client.get(key);
+  } else if (kind < 0.7) {
+    await client.put(key, value);
+  } else if (kind < 0.9) {
     await client.replace(key, String(lastValue - 1 - Math.floor(Math.random() * 9)), value);
-  else await client.delete(key);
+  } else {
+    await client.delete(key);
+  }
 }
 
 function revisionOf({ outcome }: ClientOperation): number {

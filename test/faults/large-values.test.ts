@@ -17,8 +17,9 @@ test('over links of 10 Mbit/s a value of a megabyte is written', async () => {
   await db.put('before', 'narrow');
   const [n1, n2, n3] = cluster.nodes;
   if (n1 === undefined || n2 === undefined || n3 === undefined) expect.unreachable('there are three nodes');
-  for (const each of [link(n1, n2), link(n1, n3), link(n2, n3)])
+  for (const each of [link(n1, n2), link(n1, n3), link(n2, n3)]) {
     await cluster.throttle(each, TEN_MEGABIT_BYTES);
+  }
 
   const value = new Uint8Array(1_000_000).fill(7);
   await db.put('large', value);

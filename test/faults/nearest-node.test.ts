@@ -60,8 +60,9 @@ test('a client that is given a far node reads and watches at the near one, also 
     await writeUntilAt(near);
 
     const before = await readsAnsweredBy(near);
-    for (let round = 0; round < READS / 10; round += 1)
+    for (let round = 0; round < READS / 10; round += 1) {
       await Promise.all(Array.from({ length: 10 }, () => db.get('count', { level: 'local' })));
+    }
     expect((await readsAnsweredBy(near)) - before).toBeGreaterThanOrEqual(READS);
 
     const last = await db.increment('count');

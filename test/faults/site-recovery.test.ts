@@ -46,11 +46,12 @@ async function connectInside(nodes: readonly LocalNode[]): Promise<Database> {
 async function healAndAwaitStop(sites: Zones): Promise<number> {
   const healedAtMs = performance.now();
   sites.heal();
-  for (const node of sites.nodesIn('a'))
+  for (const node of sites.nodesIn('a')) {
     await waitFor(
       `${node.id} has stopped`,
       async () => (await node.status()).phase === 'retired' || undefined,
     );
+  }
   return performance.now() - healedAtMs;
 }
 
@@ -107,8 +108,9 @@ testOverTrials(
     expect(load.watchError).toMatchObject({ code: 'COMPACTED' });
 
     const stoppedMs = await healAndAwaitStop(sites);
-    for (const { id } of sites.nodesIn('a'))
+    for (const { id } of sites.nodesIn('a')) {
       expect(await sites.quorate('member', 'add', id, '--timeout', '60s')).toMatchObject({ code: 0 });
+    }
     await sites.place('--voters', 'a=3');
     await sites.leaderIn('a');
     await inA.put('back', 'in a', { timeoutMs: 30_000 });
@@ -185,8 +187,9 @@ test.for(['without a kill', 'with a kill at each step'])(
     sites.isolate('a');
     const cutOff = inA.put('cut-off', 'x', { timeoutMs: 5_000 }).catch((error: unknown) => error);
     if (variant === 'with a kill at each step') {
-      for (const step of ['retire', 'choose'] as const)
+      for (const step of ['retire', 'choose'] as const) {
         await relaunch(await killAt(step, sites.nodesIn('b')));
+      }
       const initialMember = await killAt('bootstrap', sites.nodesIn('b'));
       expect(await sites.quorate('recover', '--accept-loss')).toMatchObject({ code: 4 });
       await relaunch(initialMember);

@@ -27,11 +27,12 @@ function send({ client }: LocalNode, step: RecoveryStep): ReturnType<typeof send
 }
 
 async function awaitAlarm(nodes: readonly LocalNode[], expected: 'raised' | 'ended'): Promise<void> {
-  for (const node of nodes)
+  for (const node of nodes) {
     await waitFor(`the alarm of ${node.id} is ${expected}`, async () => {
       const { forks } = await node.status();
       return (forks.length > 0 ? 'raised' : 'ended') === expected || undefined;
     });
+  }
 }
 
 test(

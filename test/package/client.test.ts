@@ -151,8 +151,9 @@ test('errors, objects and types of both packages work together, on a test cluste
 test('npm pack builds first, and leaves out what an earlier build has left', async () => {
   // In a copy, because other tests use `dist/` meanwhile.
   const copy = path.join(installed.dir, 'clone');
-  for (const file of paths().filter((name) => !name.startsWith('test/')))
+  for (const file of paths().filter((name) => !name.startsWith('test/'))) {
     await cp(path.join(ROOT, file), path.join(copy, file));
+  }
   await symlink(path.join(ROOT, 'node_modules'), path.join(copy, 'node_modules'));
   await installed.write('clone/dist/stale.js', '');
   const packed = await run('npm', ['pack', '--silent'], { cwd: copy });

@@ -33,8 +33,11 @@ export async function createOnce(db: Database, key: string, value: string): Prom
         if (error.outcome === 'unknown') unknown += 1;
         const revision = await createdRevision(db, key, value);
         if (revision !== null) return { revision, unknown, rejected };
-      } else if (error.retryable) rejected += 1;
-      else throw error;
+      } else if (error.retryable) {
+        rejected += 1;
+      } else {
+        throw error;
+      }
     }
   }
 }

@@ -69,8 +69,9 @@ export class WireClient {
       sequence: 0,
       operation: encodeOperation(operation),
     });
-    if (message.type !== 'writeResponse')
+    if (message.type !== 'writeResponse') {
       throw new Error(`a write received a response of type ${message.type}`);
+    }
     return message;
   }
 
@@ -85,8 +86,9 @@ export class WireClient {
       minRevision: 0,
       query,
     });
-    if (message.type !== 'readResponse')
+    if (message.type !== 'readResponse') {
       throw new Error(`a read received a response of type ${message.type}`);
+    }
     return message;
   }
 
@@ -118,8 +120,9 @@ export class WireClient {
     const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!frame.ok) throw new Error(`${this.node.id} sent an invalid frame: ${frame.reason}`);
     for (const message of frame.value) {
-      if (message.type === 'writeResponse' || message.type === 'readResponse')
+      if (message.type === 'writeResponse' || message.type === 'readResponse') {
         this.#settle(message.id, message);
+      }
       if (message.type === 'failed') {
         this.#settle(message.id, errorFromFailedMessage(message));
       }

@@ -81,8 +81,9 @@ export class ZoneLoad implements AsyncDisposable {
       const seen = new Set(this.watched);
       return [...this.acknowledged.keys()].every((key) => seen.has(key)) || undefined;
     });
-    if (new Set(this.watched).size < this.watched.length)
+    if (new Set(this.watched).size < this.watched.length) {
       throw new Error('the watch has reported a write twice');
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -104,10 +104,11 @@ export class Zones implements AsyncDisposable {
   #shape(isolatedZone: string | null): void {
     for (const [from, one] of this.#zones) {
       for (const [to, other] of this.#zones) {
-        if (one !== other)
+        if (one !== other) {
           this.#network
             .lane(from, to)
             .setCondition(one === isolatedZone || other === isolatedZone ? HOLD : this.#delay);
+        }
       }
     }
   }

@@ -85,8 +85,9 @@ export function idleWorkers(trial) {
  */
 async function drain(dbs, concurrency, count) {
   const queue = dbs[0]?.queue(QUEUE);
-  for (let left = count; left > 0; left -= PUSHES_AT_ONCE)
+  for (let left = count; left > 0; left -= PUSHES_AT_ONCE) {
     await Promise.all(Array.from({ length: Math.min(left, PUSHES_AT_ONCE) }, async () => queue?.push(VALUE)));
+  }
   const stop = new AbortController();
   let handled = 0;
   const handle = () => {
@@ -97,8 +98,9 @@ async function drain(dbs, concurrency, count) {
   await work(dbs, handle, { concurrency, signal: stop.signal });
   const elapsedMs = performance.now() - begunAt;
   const counts = await queue?.counts();
-  if (handled !== count || counts?.waiting !== 0 || counts.running !== 0)
+  if (handled !== count || counts?.waiting !== 0 || counts.running !== 0) {
     throw new Error(`${count} jobs ran ${handled} times, and left ${JSON.stringify(counts)}`);
+  }
   return (1_000 * count) / elapsedMs;
 }
 

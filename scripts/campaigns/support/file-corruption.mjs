@@ -66,12 +66,15 @@ async function classify(copy, id, before, maxLost) {
     const after = await look(copy, id);
     const lost = before.writes - after.writes;
     if (lost > maxLost) return `WRONG, ${lost} writes are missing without an error`;
-    for (const [index, digest] of after.digests)
+    for (const [index, digest] of after.digests) {
       if (before.digests.get(index) !== digest) return `WRONG, another entry ${index}`;
+    }
     if (lost <= 0 && after.digests.size !== before.digests.size) return 'WRONG, entries are missing';
-    for (const [chunk, digest] of after.snapshots)
-      if (digest !== 'CORRUPT' && before.snapshots.get(chunk) !== digest)
+    for (const [chunk, digest] of after.snapshots) {
+      if (digest !== 'CORRUPT' && before.snapshots.get(chunk) !== digest) {
         return `WRONG, another chunk ${chunk}`;
+      }
+    }
     return lost > 0
       ? 'the last writes before the kill are missing, which other nodes detect'
       : 'the same log';

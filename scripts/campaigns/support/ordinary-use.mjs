@@ -23,8 +23,9 @@ const RUN = 'test/support/soak/ordinary';
  */
 export async function runOrdinaryUse(options) {
   await mkdir(options.out, { recursive: true });
-  if ((await readdir(options.out)).length > 0)
+  if ((await readdir(options.out)).length > 0) {
     throw new Error(`${options.out} is not empty: name another --out`);
+  }
   const commit =
     (await attempt('git', ['describe', '--always', '--dirty'], { cwd: ROOT }))?.trim() ?? 'unknown';
   const group = await ProcessGroup.create();

@@ -25,11 +25,13 @@ export interface ClusterAccess {
 export async function fetchAccess(context: AccessContext, options: CallOptions = {}): Promise<ClusterAccess> {
   const admin = clusterClient(context);
   const { revision, changes } = await admin.call('access', {}, options);
-  if (!isChangeList(changes))
+  if (!isChangeList(changes)) {
     throw new QuorateError('PROTOCOL_MISMATCH', 'the node returned access rules in an unsupported format');
+  }
   const rules = applyChanges(NO_RULES, changes);
-  if ('reason' in rules)
+  if ('reason' in rules) {
     throw new QuorateError('PROTOCOL_MISMATCH', `the node returned invalid access rules: ${rules.reason}`);
+  }
   return { state: new AccessState(rules, revision), admin };
 }
 

@@ -47,8 +47,9 @@ async function readPassword(io: Io): Promise<string> {
     ? await promptForLine(io, 'new password: ', { isSecret: true })
     : await readSecretLine(io);
   if (password === '') throw invalidArgumentError('the password is empty; use --remove to remove a password');
-  if (isTyped && password !== (await promptForLine(io, 'confirm password: ', { isSecret: true })))
+  if (isTyped && password !== (await promptForLine(io, 'confirm password: ', { isSecret: true }))) {
     throw invalidArgumentError('passwords do not match');
+  }
   return password;
 }
 
@@ -144,8 +145,9 @@ interface NamedCertificate {
 
 async function certificateOf(argument: string): Promise<NamedCertificate> {
   const found = await stat(argument).catch(() => null);
-  if (found !== null)
+  if (found !== null) {
     return await readCertificate(found.isDirectory() ? path.join(argument, TLS_FILES.cert) : argument);
+  }
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
   const hint =

@@ -129,17 +129,20 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
   const bytes = await (file === '-' ? buffer(stdin) : readTextBytes(file, 'the rules file'));
   const rules = parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
-    if (text.trim() === '')
+    if (text.trim() === '') {
       throw invalidArgumentError(`${file} is empty; to delete all other users, specify only "user root"`);
+    }
     return parseRulesFile(text, file);
   });
-  for (const [role, grants] of rules.roles)
+  for (const [role, grants] of rules.roles) {
     for (const grant of grants.values()) {
       const isDirectory =
         'keys' in grant && grant.keys.start.endsWith('/') && grant.keys.end === `${grant.keys.start}\0`;
-      if (isDirectory)
+      if (isDirectory) {
         stderr.write(`warning: ${role} is granted a single key ending in /; use /* for a prefix\n`);
+      }
     }
+  }
   return rules;
 }
 

@@ -41,10 +41,11 @@ export async function runBench(
 ): Promise<void> {
   const { connection, timeoutMs, out, io, interrupt } = context;
   const { keys, valueBytes, concurrency } = flags;
-  if (keys * valueBytes > MAX_DATA_BYTES)
+  if (keys * valueBytes > MAX_DATA_BYTES) {
     throw invalidArgumentError(
       `total data size (--keys * --value-bytes) must not exceed ${MAX_DATA_BYTES} bytes`,
     );
+  }
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);
   // Closing the client revokes its lease, which deletes the keys and rejects a put that is still in flight.

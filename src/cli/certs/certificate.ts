@@ -51,8 +51,9 @@ export function issueCertificate(
   const { privateKey: key, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const signingKey = by?.key ?? key;
   const algorithm = SIGNATURES[signingKey.asymmetricKeyType ?? ''];
-  if (algorithm === undefined)
+  if (algorithm === undefined) {
     throw new Error(`cannot sign with a key of type ${signingKey.asymmetricKeyType}`);
+  }
   const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = new OctetString(createHash('sha1').update(publicKeyInfo).digest());
   const issuer = by === undefined ? null : contentOf(by.certificate);

@@ -48,11 +48,13 @@ function parseOwners({ peers: members, clients }: CertsFlags, more: readonly str
     const hint = 'for an existing cluster, use --clients NAME or --renew';
     throw invalidArgumentError('--peers is required', hint);
   }
-  if (members === undefined && more.length > 0)
+  if (members === undefined && more.length > 0) {
     throw invalidArgumentError('--names applies only to nodes and requires --peers or --renew');
+  }
   const nodes = members === undefined ? [] : parseFlagValue('--peers', peers, members);
-  if (nodes.some(({ id }) => id === ROOT))
+  if (nodes.some(({ id }) => id === ROOT)) {
     throw invalidArgumentError(`"${ROOT}" is reserved for the administrator; choose a different node ID`);
+  }
   const others = parseFlagValue('--clients', NAMES, clients ?? 'client');
   const twice = others.find(
     (client, at) => others.indexOf(client) < at || nodes.some(({ id }) => id === client),

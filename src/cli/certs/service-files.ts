@@ -16,8 +16,9 @@ const JOB_UNITS = {
 export async function writeServiceFiles(output: string, nodes: readonly PlannedNode[]): Promise<void> {
   for (const { id, content } of nodes) {
     const dir = path.join(output, id);
-    if (content !== null)
+    if (content !== null) {
       await writeAtomically(path.join(dir, SETTINGS_FILE), `${JSON.stringify(content, null, 2)}\n`);
+    }
     await writeService(dir, NODE_UNITS);
   }
   const endpoints = nodes.map(({ endpoint }) => endpoint).join();

@@ -80,8 +80,9 @@ export async function eligibleEndpoints(
   let timer: NodeJS.Timeout | undefined;
   const ask = async (client: string): Promise<StatusResult> => {
     const response = await fetchNodeStatus(connection, client, timeoutMs, { signal: settled.signal });
-    if (response.status !== null || response.isRunning === true)
+    if (response.status !== null || response.isRunning === true) {
       timer ??= setTimeout(() => settled.abort(), SEED_TIMEOUT_MS);
+    }
     return response;
   };
   const responses = excludeSuperseded(await Promise.all(endpoints.map(ask)), []);

@@ -46,10 +46,11 @@ export async function initCluster(
     if (!QuorateError.is(result)) return { ...result, isNew: result.isNew || mayHaveBootstrapped };
     mayHaveBootstrapped ||= result.outcome === 'unknown' && !responses.some(knowsOfCluster);
     const isOver = performance.now() + RETRY_DELAY_MS >= untilMs || options.signal?.aborted === true;
-    if (isOver || !TRANSIENT_CODES.has(result.code))
+    if (isOver || !TRANSIENT_CODES.has(result.code)) {
       throw mayHaveBootstrapped
         ? withOutcome(result, 'unknown', result.details.hint ?? ROUTES.init.unknownHint)
         : result;
+    }
     await sleep(systemClock, RETRY_DELAY_MS);
   }
 }
@@ -77,12 +78,13 @@ async function tryInit(
   untilMs: number,
 ): Promise<InitResult | QuorateError> {
   const [clusterId, ...others] = new Set(responses.flatMap(({ status }) => status?.clusterId ?? []));
-  if (others.length > 0)
+  if (others.length > 0) {
     return new QuorateError(
       'WRONG_CLUSTER',
       `the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
       { details: { hint: SPLIT_BRAIN_HINT } },
     );
+  }
   if (clusterId !== undefined && options.access === undefined) return { clusterId, isNew: false };
   // A member tells whether its cluster was bootstrapped with these rules.
   const member = responses.find(({ status }) => (status?.clusterId ?? null) !== null);

@@ -60,8 +60,9 @@ export async function printStatus(
   for (const node of nodes) {
     const reason = notServingReason(node);
     if (reason !== null) await out.write(`${node.id}: ${reason}\n`);
-    if (node.relayedBy !== undefined)
+    if (node.relayedBy !== undefined) {
       await out.write(`${node.id}: no direct connection; status relayed by ${node.relayedBy}\n`);
+    }
   }
   if (zones.length > 0) await out.write(`\n${formatZones(zones, out).join('\n')}\n`);
   if (findings.length > 0) await out.write(`\n${formatFindings(findings, out.color).join('\n')}\n`);

@@ -30,7 +30,9 @@ export function splitLine(program: Command, words: readonly string[]): SplitComm
       const end = at + (takesValue(command, word, words[at + 1] ?? '') ? 2 : 1);
       early.push(...words.slice(at, end));
       at = end;
-    } else break;
+    } else {
+      break;
+    }
   }
   return { command, path, early, rest: words.slice(at) };
 }

@@ -51,8 +51,9 @@ export function readContexts(env: Io['env']): Contexts {
   const mode = file === null ? null : modeOf(file);
   if (file === null || mode === null) return NO_CONTEXTS;
   // Another user who can write the file could direct a password to a server of their own.
-  if (process.platform !== 'win32' && (mode & 0o077) !== 0)
+  if (process.platform !== 'win32' && (mode & 0o077) !== 0) {
     throw invalidFile(file, 'file is accessible by other users', `chmod 600 ${shellQuote(file)}`);
+  }
   const parsed = parseContexts(file);
   if (parsed !== null) return parsed;
   throw invalidFile(

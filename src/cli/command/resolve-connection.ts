@@ -39,8 +39,9 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
   // The commands that `doctor` prints repeat the flags whose source is `cli`.
-  for (const field of CONNECTION_FIELDS)
+  for (const field of CONNECTION_FIELDS) {
     command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');
+  }
 }
 
 async function localEndpoint({ env }: Io): Promise<string | undefined> {

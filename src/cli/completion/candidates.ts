@@ -12,10 +12,11 @@ const SHARED_FLAGS = /^--(?:context|endpoints|tls|access-token|user|timeout|outp
 
 export function completionCandidates(program: Command, words: readonly string[], env: Io['env']): Candidates {
   const last = words.at(-1) ?? '';
-  if (words[0] === 'help' && last.startsWith('-'))
+  if (words[0] === 'help' && last.startsWith('-')) {
     return '--all'.startsWith(last)
       ? [{ word: '--all', about: 'include advanced commands and settings' }]
       : [];
+  }
   const before = words.slice(words[0] === 'help' ? 1 : 0, -1);
   // `--output=j` is completed like `--output j`.
   const attached = before.includes('--') ? '' : (/^--[\w-]+=/u.exec(last)?.[0] ?? '');

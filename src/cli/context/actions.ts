@@ -68,8 +68,9 @@ export async function listContexts(io: Io, out: Output): Promise<void> {
 
 function warnIfOverridden({ env, stderr }: Io): void {
   const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => (env[each] ?? '') !== '');
-  if (variable !== undefined)
+  if (variable !== undefined) {
     stderr.write(`${variable} is set and takes precedence over the current context\n`);
+  }
 }
 
 async function readSecret(io: Io, flag: string, given: string): Promise<string> {
@@ -84,8 +85,9 @@ async function readSecret(io: Io, flag: string, given: string): Promise<string> 
 
 async function writeContexts({ env }: Io, { current, contexts }: Contexts): Promise<void> {
   const file = contextsPath(env);
-  if (file === null)
+  if (file === null) {
     throw invalidArgumentError('no configuration directory for contexts: set HOME or XDG_CONFIG_HOME');
+  }
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
     throw fileError('IO_FAILED', `failed to write ${file}`, cause);
   });

@@ -48,8 +48,9 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
 function warnOfCurrentContext({ env, stderr }: Io): void {
   try {
     const name = (env['QUORATE_CONTEXT'] ?? '') || readContexts(env).current;
-    if (name !== undefined)
+    if (name !== undefined) {
       stderr.write(`note: outside this demo, commands use the context ${name} unless --endpoints is set\n`);
+    }
   } catch {
     // Those commands report a corrupt file themselves, and send nothing.
   }

@@ -33,8 +33,9 @@ export async function readMarkerFile(dir: string): Promise<MarkerFileContent | n
     throw unusableDirectoryError(dir, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
   });
   if (names.length === 0) return null;
-  if (!names.includes(MARKER_FILE))
+  if (!names.includes(MARKER_FILE)) {
     throw unusableDirectoryError(dir, 'it is not empty and was not created by a demo');
+  }
   const text = await readFile(path.join(dir, MARKER_FILE), 'utf8');
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), markerSchema), text);
   if (!parsed.success) throw unusableDirectoryError(dir, `its ${MARKER_FILE} is corrupt`);

@@ -121,8 +121,9 @@ export class DemoCluster {
   async partition(side: readonly NodeProcess[]): Promise<void> {
     const ids = side.map(({ id }) => id);
     const isAcross = (one: string, other: string): boolean => ids.includes(one) !== ids.includes(other);
-    for (const node of this.nodes)
+    for (const node of this.nodes) {
       node.isolateFrom(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
+    }
     await this.#waitForReport(({ nodes }) =>
       statusesOf(nodes).every((status) =>
         statusesOf(nodes).every(({ id }) => isConnectedTo(status, id) !== isAcross(status.id, id)),

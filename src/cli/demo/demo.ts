@@ -51,8 +51,9 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   });
   try {
     printNotice(`Starting ${nodes} ${nodes === 1 ? 'node' : 'nodes'} …`);
-    if ((await Promise.race([startCluster(cluster, dir, printNotice), stopping.received])) !== undefined)
+    if ((await Promise.race([startCluster(cluster, dir, printNotice), stopping.received])) !== undefined) {
       return EXIT.ok;
+    }
     started = true;
     if (!flags.shell) return await printReadyAndWaitForStop(cluster, dir, io, stopping);
     io.stderr.write(formatBanner(cluster, dir, hasColor(io.stderr, io.env)));
@@ -101,8 +102,9 @@ function resolveLayout(
   { data, nodes, sites = false }: DemoFlags,
   marker: MarkerFileContent | null,
 ): Pick<MarkerFileContent, 'nodes' | 'hasSites'> {
-  if (marker === null)
+  if (marker === null) {
     return { nodes: sites ? MULTI_SITE_LAYOUT.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
+  }
   if (sites && !marker.hasSites) {
     const hint = 'omit --sites, or use another --data';
     throw errorWithHint('CONFIG_INVALID', `${data} contains a cluster created without --sites`, hint);

@@ -184,8 +184,9 @@ function readLastLoggedError(
 ): QuorateError {
   const lines = readFileSync(logFile).subarray(from).toString('utf8').trimEnd().split('\n');
   const logged = lines.map((line) => v.safeParse(errorSchema, line)).findLast((each) => each.success)?.output;
-  if (signal === null && logged !== undefined && isErrorCode(logged.code))
+  if (signal === null && logged !== undefined && isErrorCode(logged.code)) {
     return errorWithHint(logged.code, `${id}: ${logged.msg}`, logged.hint ?? `see the log in ${logFile}`);
+  }
   // Invalid settings are reported as text, before the log is opened.
   const at = lines.findLastIndex((line) => line.startsWith('error['));
   const match = /^error\[([A-Z_]+)\]: (.*)$/.exec(lines[at] ?? '');

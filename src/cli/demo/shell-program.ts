@@ -195,8 +195,9 @@ function addPartitionCommands(program: Command, { cluster, printNotice, signal }
     .action(async (names: readonly string[]) => {
       const side = await selectNodes(cluster, names, signal);
       const others = cluster.nodes.filter((node) => !side.includes(node));
-      if (others.length === 0)
+      if (others.length === 0) {
         throw invalidArgumentError('at least one node must remain outside the partition');
+      }
       await cluster.partition(side);
       const [inside, outside] = [side, others].map((nodes) => nodes.map(({ id }) => id).join(', '));
       printNotice(`${inside} partitioned from ${outside}; run heal to reconnect`);

@@ -38,8 +38,9 @@ export async function pollUntilFindingsStable(
     );
     const isConfirmed = isPersistent && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
     // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
-    if (isConfirmed || !findings.some(needsAction) || polls === MAX_POLLS)
+    if (isConfirmed || !findings.some(needsAction) || polls === MAX_POLLS) {
       return { report, leader, zones, findings };
+    }
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
   }

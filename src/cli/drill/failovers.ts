@@ -51,8 +51,9 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const downMs = records.reduce((sum, { servedMs }) => sum + (servedMs ?? 0), 0);
   // This host's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
-  if (records.some((record) => outageDurationMs(record) === null))
+  if (records.some((record) => outageDurationMs(record) === null)) {
     return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };
+  }
   return {
     count,
     periodMs,

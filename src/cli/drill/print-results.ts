@@ -63,8 +63,9 @@ function anomalyRows({
   const rows: (readonly [string, string])[] = [];
   if (doubleWrites > 0) rows.push(['duplicate writes', `${doubleWrites} took effect more than once`]);
   if (staleReads > 0) rows.push(['stale reads', `${staleReads} missed a previously acknowledged write`]);
-  if (pausedMs > MAX_PAUSED_MS)
+  if (pausedMs > MAX_PAUSED_MS) {
     rows.push(['unreliable', `this command stalled for ${pausedMs} ms, which may inflate the measurements`]);
+  }
   return rows;
 }
 
@@ -86,8 +87,9 @@ export async function printFailureHistory(
 ): Promise<void> {
   const sums = summarizeDrills(drills, now);
   const real = computeReliability(failovers, now);
-  if (out.format === 'json')
+  if (out.format === 'json') {
     return await out.write(`${toPrintableJson({ ...sums, drills, reliability: real, failovers })}\n`);
+  }
   const lines = [
     ...drills.map((each) => ({ at: each.at, line: toDrillRow(each) })),
     ...failovers.map((each) => ({ at: each.at, line: toFailoverRow(each) })),
@@ -98,16 +100,18 @@ export async function printFailureHistory(
     sorted.map(({ line }) => line),
   );
   if (out.format !== 'table') return;
-  for (const each of [formatDrillSummary(sums), formatReliability(real)])
+  for (const each of [formatDrillSummary(sums), formatReliability(real)]) {
     await out.write(`${colorize(out.color, 'bold', each)}\n`);
+  }
 }
 
 function toFailoverRow(record: FailoverRecord): OutputRow {
   const { at, from, to, recovery } = record;
   const outageMs = outageDurationMs(record);
   const lasted = outageMs === null ? 'unknown' : formatOutage(outageMs);
-  if (outageMs === null && recovery === undefined)
+  if (outageMs === null && recovery === undefined) {
     return toReportRow(at, ['restarted', '-', to, lasted, '-', '-']);
+  }
   if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, lasted, '-', '-']);
   const { isLossless, completeUntilMs } = recovery;
   const after = completeUntilMs === null ? null : new Date(completeUntilMs).toJSON();
@@ -129,8 +133,9 @@ function formatPercent(availability: number): string {
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
   if (periodMs === null) return 'no unplanned failovers recorded';
   const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
-  if (mtbfMs === null || mttrMs === null || availability === null)
+  if (mtbfMs === null || mttrMs === null || availability === null) {
     return `${failovers}; availability unknown: the start of an outage was not recorded`;
+  }
   return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${formatOutage(mttrMs)}, availability ${formatPercent(availability)} %`;
 }
 
@@ -163,8 +168,9 @@ function formatDrillSummary({
   lostWrites,
   lastAgoMs,
 }: DrillSummary): string {
-  if (lastAgoMs === null)
+  if (lastAgoMs === null) {
     return 'no drills recorded; check readiness with quorate drill leader-pause --dry-run';
+  }
   const last = `most recent ${formatCoarseDuration(lastAgoMs)} ago`;
   const drills = `${count} ${count === 1 ? 'drill' : 'drills'}, ${last}`;
   if (measured === 0) return `${drills}, none measured`;

@@ -89,8 +89,9 @@ async function injectAndMeasure(
       await sleepUnlessInterrupted(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
       problem = await waitForRecovery(connection, interrupt);
     } catch (error) {
-      if (interrupt?.aborted === true)
+      if (interrupt?.aborted === true) {
         printNotice(`${leader.id} will recover automatically when the drill ends`);
+      }
       throw error;
     } finally {
       end.abort();
@@ -208,8 +209,9 @@ async function measureElection(
       const ms = Math.round(performance.now() - faultAt);
       const isNew = status !== null && (status.term > term || status.leader !== leader);
       if (isNew && seen.noticedMs === null) seen = { ...seen, noticedMs: ms };
-      if (isNew && status.leader !== null && seen.leader === null)
+      if (isNew && status.leader !== null && seen.leader === null) {
         seen = { ...seen, electedMs: ms, leader: status.leader };
+      }
       await sleep(systemClock, ELECTION_POLL_MS);
     }
   };

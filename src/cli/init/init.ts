@@ -40,8 +40,9 @@ export async function runInit({
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
-  if (!statuses.some(hasLeader))
+  if (!statuses.some(hasLeader)) {
     notes.push('no endpoint reports a leader; run quorate doctor to find the cause');
+  }
   for (const note of notes) io.stderr.write(`${note}\n`);
 }
 

@@ -54,10 +54,11 @@ export async function exportKeys(
   const { exported, expired, leased, coordination } = counts;
   if (coordination > 0) printNotice(`lock and queue keys skipped: ${coordination}`);
   if (expired > 0) printNotice(`expired keys skipped: ${expired}`);
-  if (leased > 0)
+  if (leased > 0) {
     printNotice(
       `keys skipped because their lease expired, was revoked or belongs to another user: ${leased}`,
     );
+  }
   const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} at revision ${revision}`;
   if (file === '-') printNotice(sentence);
   else await out.printOne({ json: { exported, revision }, raw: String(exported), cells: [sentence] });

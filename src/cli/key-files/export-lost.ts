@@ -88,10 +88,11 @@ export async function exportLostKeys(
     `locks, job attempts and retries, and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
   const { exported, ungrouped } = counts;
-  if (!state.hasAllChanges)
+  if (!state.hasAllChanges) {
     printNotice(
       `warning: the history of the lost writes is incomplete, so deletes may be missing; keys listed with only their last value: ${ungrouped}`,
     );
+  }
   const sentence = `exported ${exported} lost ${exported === 1 ? 'change' : 'changes'} through revision ${revision}`;
   if (file === '-') printNotice(sentence);
   else await out.printOne({ json: { ...counts, revision }, raw: String(exported), cells: [sentence] });
@@ -104,8 +105,9 @@ async function* readLostRevisions(db: Db, state: LostState): AsyncGenerator<Lost
   if (!state.hasAllChanges) {
     const changedLater = new Set(known.map(({ text }) => text));
     for (const text of await findLostKeys(state, db.scan({ prefix: '', includeInternal: true }))) {
-      if (!changedLater.has(text))
+      if (!changedLater.has(text)) {
         yield { revision: null, changes: [{ text, after: () => state.get(text) }] };
+      }
     }
   }
   let start = 0;
@@ -187,8 +189,9 @@ async function rethrowWithDirectoryHint(dir: string, error: unknown): Promise<ne
   if (
     !QuorateError.is(error) ||
     (error.code !== 'DATA_LOCKED' && error.details.hint !== NOT_A_DATA_DIRECTORY_HINT)
-  )
+  ) {
     throw error;
+  }
   const isEmptied =
     /^lost(?:\.\d+)?$/u.test(path.basename(dir)) && (await readdir(dir).catch(() => null))?.length === 0;
   const hint = isEmptied

@@ -42,12 +42,13 @@ export async function importKeys(
       interrupt?.throwIfAborted();
       total += 1;
     }
-    if (flags.dryRun === true)
+    if (flags.dryRun === true) {
       return await out.printOne({
         json: { valid: total },
         raw: String(total),
         cells: [`the input is valid; keys: ${total}`],
       });
+    }
     const lines = readKeyLines(file, check, inputName(name));
     let imported = 0;
     try {
@@ -64,8 +65,9 @@ export async function importKeys(
 }
 
 function checkSize(what: string, bytes: number, limit: number): void {
-  if (bytes > limit)
+  if (bytes > limit) {
     throw new Error(`${what} is ${bytes} bytes, which exceeds the cluster limit of ${limit}`);
+  }
 }
 
 async function* toBatches(

@@ -94,14 +94,16 @@ export async function* readKeyLines(
     }
   }
   if (state === 'empty') throw invalidArgumentError('the input is empty');
-  if (state === 'in-export')
+  if (state === 'in-export') {
     throw invalidArgumentError(`the export is truncated after line ${number}: missing end marker`);
+  }
 }
 
 function assertFormat(format: unknown, name: string): void {
   if (format === FORMAT) return;
-  if (typeof format !== 'string' || !/^quorate-keys-\d{1,9}$/u.test(format))
+  if (typeof format !== 'string' || !/^quorate-keys-\d{1,9}$/u.test(format)) {
     throw new Error(`expected format ${FORMAT}`);
+  }
   const message = `${name} has the format ${format}; this version of Quorate reads ${FORMAT}`;
   const hint = 'import it with the version of Quorate that exported it';
   throw errorWithHint('FORMAT_UNSUPPORTED', message, hint);
@@ -148,8 +150,9 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
 
 function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
   const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new Error(`unknown field "${unknown}"; expected key, value or remainingMs`);
+  }
   // A record of etcd from grpcurl has the same names, but its key and value are base64.
   if (typeof fields['createRevision'] === 'string') throw new Error('createRevision must be a number');
   const { remainingMs, lease = '0' } = fields;
@@ -163,8 +166,9 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
     !Number.isInteger(remainingMs) ||
     remainingMs < 0 ||
     remainingMs > MAX_TTL_MS
-  )
+  ) {
     throw new Error(`remainingMs must be an integer from 0 to ${MAX_TTL_MS}`);
+  }
   return { key, value, remainingMs: Math.max(remainingMs, 1) };
 }
 

@@ -51,10 +51,11 @@ export async function keepAlive(
   { db, out, interrupt, printNotice }: CommandContext,
   id: bigint,
 ): Promise<void> {
-  if (interrupt === null)
+  if (interrupt === null) {
     throw notInShellError(
       'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal',
     );
+  }
   try {
     for (;;) {
       const ttlMs = await renewLease(db, out, id).catch((error: unknown) => {

@@ -28,8 +28,9 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     .action(async (prefix: string, { kind, name }: { kind?: LockKind; name?: string }, command: Command) => {
       if (name !== undefined) {
         if (prefix !== '') command.error('error: specify either PREFIX or --name');
-        if ((kind ?? 'lock') !== 'lock')
+        if ((kind ?? 'lock') !== 'lock') {
           command.error(`error: --name shows only locks; pass the ${kind} name as PREFIX`);
+        }
         const { printLockStatus } = await import('./lock-status.ts');
         return await run(command, ({ db, out }) => printLockStatus(db, out, name));
       }

@@ -35,9 +35,11 @@ export async function unlock(
 }
 
 async function* lockRows(db: Db, prefix: string, kinds: readonly LockKind[]): AsyncGenerator<OutputRow> {
-  for (const kind of kinds)
-    for await (const lock of allPages((after) => db.listLocks({ kind, prefix, after })))
+  for (const kind of kinds) {
+    for await (const lock of allPages((after) => db.listLocks({ kind, prefix, after }))) {
       yield toLockRow(lock);
+    }
+  }
 }
 
 function toLockRow(lock: LockSummary): OutputRow {

@@ -139,8 +139,9 @@ export async function changeMembers(
     if (
       !canFillPlacement(report, members) &&
       toleratedFailures(voters) < toleratedFailures(votersBefore ?? voters)
-    )
+    ) {
       printNotice(faultToleranceWarning(voters), 'warning');
+    }
     await printChangeResult(out, members, change);
   };
   let timeout = AbortSignal.timeout(timeoutMs);
@@ -152,18 +153,21 @@ export async function changeMembers(
       const isHere = members.some(({ id }) => id === change.id);
       votersBefore ??= countVoters(members);
       if (acceptedAt !== null && isChangeComplete(report, change)) return await finish(report, members);
-      if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
+      if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS) {
         return await printJoinInstructions(out, members, change.id);
+      }
       const admin = clusterClient({ connection: known, timeoutMs }, report);
       await admin.call('changeMembers', paramsOf(change), { retryForMs: timeoutMs, onRetry });
       // A removed node cannot confirm its removal, so the response must suffice if no other node responds.
-      if (change.type === 'remove' && statusesOf(report.nodes).every(({ id }) => id === change.id))
+      if (change.type === 'remove' && statusesOf(report.nodes).every(({ id }) => id === change.id)) {
         return await finish(
           report,
           members.filter(({ id }) => id !== change.id),
         );
-      if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
+      }
+      if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change)) {
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id), 'progress');
+      }
       acceptedAt ??= Date.now();
       const unreached = members.find(({ id, linked }) => id === change.id && !linked);
       if (change.type === 'remove' || unreached === undefined) timeout = AbortSignal.timeout(timeoutMs);
@@ -171,8 +175,9 @@ export async function changeMembers(
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       // The client has repeated the request already, and a further call would not know that it may be applied.
-      if (timeout.aborted || !isTransient(error) || error.outcome === 'unknown')
+      if (timeout.aborted || !isTransient(error) || error.outcome === 'unknown') {
         throw acceptedAt === null ? error : errorAfterCommit(error);
+      }
       onRetry(error);
     }
     await sleep(systemClock, POLL_INTERVAL_MS);

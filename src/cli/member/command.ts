@@ -53,11 +53,13 @@ export function addMemberCommands(parent: Command, io: Io): Command {
       async (id: string | undefined, { peer, replica: isReplica = false }: AddFlags, command: Command) => {
         const context = readClientFlags(command, io);
         const { changeMembers, commitChange } = await import('./actions.ts');
-        if (id !== undefined && peer === undefined)
+        if (id !== undefined && peer === undefined) {
           await changeMembers(context, { type: 'add', id, isReplica }, createNoticePrinter(io));
-        else if (id === undefined && peer !== undefined)
+        } else if (id === undefined && peer !== undefined) {
           await commitChange(context, { type: 'register', peer, isReplica });
-        else command.error('error: member add requires either a node ID or --peer');
+        } else {
+          command.error('error: member add requires either a node ID or --peer');
+        }
       },
     );
   addClientFlags(member.command('promote'))

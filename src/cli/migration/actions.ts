@@ -39,10 +39,12 @@ const RETENTION_NOTICE =
 
 export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
   const { from, fromSnapshot, idleTimeout, skipUsers = false } = flags;
-  if ((from === undefined) === (fromSnapshot === undefined))
+  if ((from === undefined) === (fromSnapshot === undefined)) {
     throw invalidArgumentError('specify either --from or --from-snapshot');
-  if (from === undefined && idleTimeout !== undefined)
+  }
+  if (from === undefined && idleTimeout !== undefined) {
     throw invalidArgumentError('--idle-timeout requires --from');
+  }
   const channel = new ImportChannel(context);
   using reporter = new ProgressLine(context.io.stderr);
   const writer = new ImportWriter(
@@ -61,10 +63,11 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
     reporter[Symbol.dispose]();
     await printResult(context, result, 'imported', 'the cluster is serving clients');
   } catch (error) {
-    if (channel.isOpen)
+    if (channel.isOpen) {
       reporter.notice(
         'The import is incomplete, and the cluster rejects clients. Rerun the command, or run quorate import abort.',
       );
+    }
     throw toMigrationError(error, 'etcd', loginHint('from'));
   }
 }
@@ -72,16 +75,18 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
 async function fromFile(job: ImportJob, path: string, name: string): Promise<MigrationResult> {
   rejectForeignDataDirectory(path, existsSync);
   await using file = await openFile(path);
-  if (!(await file.stat()).isFile())
+  if (!(await file.stat()).isFile()) {
     throw invalidArgumentError(
       `${name} is not a file; in an etcd data directory, the database is member/snap/db`,
     );
+  }
   rejectUnclosedMember(path);
   try {
     return await importSnapshot(job, file.fd, name);
   } catch (error) {
-    if (QuorateError.is(error) && error.code === 'FORMAT_UNSUPPORTED')
+    if (QuorateError.is(error) && error.code === 'FORMAT_UNSUPPORTED') {
       rejectWrongFileKind(await readFileHeader(path), name, { kind: 'etcdSnapshot' });
+    }
     throw error;
   }
 }
@@ -175,8 +180,9 @@ export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to
     const result = await new EtcdExport(source, target, reporter).run((revision) =>
       listExpiringKeys(context, revision),
     );
-    if (rules.users.size > 0)
+    if (rules.users.size > 0) {
       reporter.notice('Users and roles were not copied; list them with quorate access export.');
+    }
     reporter[Symbol.dispose]();
     await printResult(context, result, 'exported', 'etcd is ready for clients');
   } catch (error) {

@@ -16,8 +16,9 @@ export type EtcdFlags<S extends Side> = {
 
 export function resolveEtcdAddress(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   const [ca, cert, key] = [flags[`${side}Ca`], flags[`${side}Cert`], flags[`${side}Key`]].map(readPem);
-  if ((cert === undefined) !== (key === undefined))
+  if ((cert === undefined) !== (key === undefined)) {
     throw invalidArgumentError(`--${side}-cert and --${side}-key must be specified together`);
+  }
   try {
     createSecureContext({ ca, cert, key });
   } catch (error) {
@@ -25,13 +26,16 @@ export function resolveEtcdAddress(side: Side, flags: EtcdFlags<Side>): EtcdAddr
   }
   const hasTls = ca !== undefined || cert !== undefined;
   const urls = (flags[side] ?? '').split(',').map((given) => {
-    if (side === 'from' && /^[./]|\.(?:db|snap|snapshot)$/u.test(given))
+    if (side === 'from' && /^[./]|\.(?:db|snap|snapshot)$/u.test(given)) {
       throw invalidArgumentError('--from expects etcd client URLs; for a file, use --from-snapshot');
+    }
     const url = given.includes('://') ? given : `${hasTls ? 'https' : 'http'}://${given}`;
-    if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url))
+    if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url)) {
       throw invalidArgumentError(`--${side} expects etcd client URLs, such as http://10.0.0.1:2379`);
-    if (hasTls && url.startsWith('http:'))
+    }
+    if (hasTls && url.startsWith('http:')) {
       throw invalidArgumentError(`certificates were specified, but ${url} is not an https URL`);
+    }
     return url;
   });
   const user = flags[`${side}User`];

@@ -15,8 +15,9 @@ export async function listExpiringKeys(
   for (let after: Uint8Array = Buffer.alloc(0); ; ) {
     const params = { keysOnly: true, atRevision: revision, after };
     const { records, resume } = await admin.call('scan', params, { signal: context.signal });
-    for (const { key, remainingMs } of records)
+    for (const { key, remainingMs } of records) {
       if (remainingMs !== undefined) found.set(bytesOf(key).toString('latin1'), remainingMs);
+    }
     if (resume === undefined) return found;
     after = bytesOf(resume);
   }

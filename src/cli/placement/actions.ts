@@ -44,8 +44,9 @@ export async function showPlacement(context: PlacementContext): Promise<void> {
   const statuses = statusesOf(report.nodes).toSorted((one, other) => other.membersIndex - one.membersIndex);
   const status = leaderStatusOf(report) ?? statuses[0];
   if (status === undefined) throw new Error('report contains no node status');
-  if (report.leader === null)
+  if (report.leader === null) {
     context.warn(`warning: no leader is reachable; showing the local state of ${status.id}`);
+  }
   const lack = status.placement === null ? null : describeMismatch(status, status.placement);
   if (lack !== null) context.warn(`warning: ${lack}`);
   await printPlacement(context.out, { ...status, leader: report.leader });
@@ -106,8 +107,9 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
       const [preferred = zone] = placement?.leaderZones ?? [];
       leaderTimeout ??= AbortSignal.timeout(LEADER_WAIT_MS);
       if (zone === preferred || leaderTimeout.aborted) {
-        if (zone !== preferred)
+        if (zone !== preferred) {
           context.warn(`${status.leader} remains leader until a voter in zone ${preferred} is stable`);
+        }
         return await printPlacement(context.out, status);
       }
     } else if (timeout.aborted) {

@@ -33,8 +33,9 @@ export async function printPlacement(
     replicas: namesIn(zone, 'others'),
     share,
   }));
-  if (out.format === 'json')
+  if (out.format === 'json') {
     return await out.printOne({ json: { placement, leader, zones }, raw: '', cells: [] });
+  }
   if (out.format === 'table') {
     const summary =
       placement === null

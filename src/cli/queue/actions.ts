@@ -9,8 +9,9 @@ import type { OutputRow } from '../terminal/output.ts';
 
 export async function printQueues({ db, out }: CommandContext, prefix: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const queue of allPages((after) => db.listQueues({ prefix, after })))
+    for await (const queue of allPages((after) => db.listQueues({ prefix, after }))) {
       yield toRow(queue, [queue.name, queue.waiting, queue.delayed, queue.running, queue.dead]);
+    }
   }
   await out.printMany(['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'DEAD'], rows());
 }
@@ -28,8 +29,9 @@ export async function printDeadLetterJobs(
     }
   }
   const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'FAILED', 'ERROR', 'CAUSE', 'VALUE'], rows());
-  if (count === 0 && out.format === 'table')
+  if (count === 0 && out.format === 'table') {
     printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
+  }
 }
 
 export async function updateJobs(
@@ -43,8 +45,9 @@ export async function updateJobs(
   const counts = verb === 'remove' && target === 'all' ? await queue.counts() : null;
   let count = 0;
   try {
-    for await (const { id } of target === 'all' ? queue.deadLetters() : [target])
+    for await (const { id } of target === 'all' ? queue.deadLetters() : [target]) {
       if (await queue[verb](id)) count += 1;
+    }
   } catch (error) {
     throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
   }
@@ -52,8 +55,9 @@ export async function updateJobs(
     const statuses = verb === 'retry' ? 'dead-letter' : 'waiting, delayed or dead-letter';
     throw new QuorateError('NOT_FOUND', `queue "${name}" has no ${statuses} job ${target.id}`);
   }
-  if (counts !== null && counts.waiting + counts.delayed > 0)
+  if (counts !== null && counts.waiting + counts.delayed > 0) {
     printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
+  }
   await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
 }
 

@@ -82,16 +82,18 @@ function describeLoss(
   { isLossless, completeUntilMs, leaderLostAtMs }: LossEstimate,
   nowMs: number,
 ): readonly string[] {
-  if (isLossless)
+  if (isLossless) {
     return [
       'At least half of the voters survived. They have every acknowledged write, unless one was started from an older copy of its data, which only the missing nodes can detect.',
       'If the other nodes are still running, do not recover them too: that would cause a split brain.',
     ];
+  }
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
   const others =
     'If the unreachable nodes still form a quorum, they accept writes until they reach a survivor.';
-  if (completeUntilMs !== null)
+  if (completeUntilMs !== null) {
     return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, others];
+  }
   const known =
     leaderLostAtMs === null
       ? 'The survivors have seen no leader since they started, so the staleness of their data is unknown.'

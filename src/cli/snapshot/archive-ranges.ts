@@ -100,8 +100,9 @@ export function archiveSource(
       warn,
     }).catch(async (error: unknown) => {
       const isRejected = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
-      if (isRejected && filterFilesByKind(await dir.list(), 'snapshot').length === 0)
+      if (isRejected && filterFilesByKind(await dir.list(), 'snapshot').length === 0) {
         rejectForeignDataDirectory(location.path, existsSync);
+      }
       throw error;
     });
     const { machine, clusterId, receivedAtMs } = point;

@@ -145,12 +145,14 @@ function addSaveCommand(
 }
 
 function checkSaveFlags(file: string, { every, keep, log, data, acceptLoss }: SaveFlags): void {
-  if (data === undefined && acceptLoss !== undefined)
+  if (data === undefined && acceptLoss !== undefined) {
     throw invalidArgumentError('--accept-loss requires --data');
+  }
   if (every === undefined && log !== undefined) throw invalidArgumentError('--log requires --every');
   if (every === undefined && keep !== undefined) throw invalidArgumentError('--keep requires --every');
-  if (every !== undefined && file === '-')
+  if (every !== undefined && file === '-') {
     throw invalidArgumentError('--every requires a directory, and cannot write to standard output');
+  }
 }
 
 function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
@@ -213,10 +215,12 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
       applyEnvVariables(restore, io.env);
       const flags = restore.opts<RestoreFlags>();
       const { data, revision, time, history } = flags;
-      if (file === undefined && (data === undefined || (revision ?? time ?? history) !== undefined))
+      if (file === undefined && (data === undefined || (revision ?? time ?? history) !== undefined)) {
         restore.error("error: missing required argument 'FILE'");
-      if (data !== undefined && restore.getOptionValueSource('cluster') === 'default')
+      }
+      if (data !== undefined && restore.getOptionValueSource('cluster') === 'default') {
         restore.error('error: --data requires --cluster, set to the cluster name that the node uses');
+      }
       const { restoreSnapshot } = await import('./verify-restore.ts');
       const out = createOutput(io, flags.output);
       await interruptible((interrupt) => restoreSnapshot(out, io, file, flags, interrupt));

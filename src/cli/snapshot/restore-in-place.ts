@@ -27,19 +27,21 @@ export async function restoreDataDirectory(
   options: InPlaceOptions,
 ): Promise<NewCluster | null> {
   const { output, backup, members, clusterName, interrupt } = options;
-  if (members.length !== 1)
+  if (members.length !== 1) {
     throw invalidArgumentError('--data requires exactly one member in --peers', RESTORE_ONCE_HINT);
+  }
   let notices: readonly string[] = [];
   const result = await restoreInPlace(options, (directory, identity) => async (state) => {
     if (backup !== null) {
       const loaded = await backup(state);
       notices = await applyNewerStoredRules(directory.path, loaded.machine, { isComplete: false });
       const { voters } = loaded.manifest.membership;
-      if (identity !== null && !voters.some((voter) => incarnationOf(voter) === identity.incarnation))
+      if (identity !== null && !voters.some((voter) => incarnationOf(voter) === identity.incarnation)) {
         notices = [
           ...notices,
           'warning: the backup is from another cluster, or from before an earlier restore',
         ];
+      }
       return loaded;
     }
     const salvaged = await salvageState(directory, state, interrupt);
@@ -55,8 +57,9 @@ export async function restoreDataDirectory(
     throw errorWithHint('DATA_DIR_UNUSABLE', `${output} is intact, and was not overwritten`, hint);
   }
   if (result === 'intact') notices = [`${output} is intact; nothing was changed`];
-  if (result === 'resumed')
+  if (result === 'resumed') {
     notices = [`completed the interrupted restore of ${output}; no other source was read`];
+  }
   for (const notice of notices) stderr.write(`${notice}\n`);
   return typeof result === 'string' ? null : { ...result, directories: [output] };
 }

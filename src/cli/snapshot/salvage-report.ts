@@ -22,13 +22,15 @@ export function requireNoDataLoss(salvaged: SalvagedState, consent: string): voi
 export function toSalvageError(dataDir: string, error: unknown): unknown {
   const hint =
     'check the disk (space, permissions, health) and rerun the command. If a file stays unreadable, use a copy made with ddrescue';
-  if (isError(error) && 'syscall' in error)
+  if (isError(error) && 'syscall' in error) {
     return errorWithHint('IO_FAILED', `${dataDir}: ${error.message}`, hint, { cause: error });
+  }
   if (!QuorateError.is(error)) return error;
-  if (error.code === 'DATA_LOCKED')
+  if (error.code === 'DATA_LOCKED') {
     return withHint(
       error,
       'stop the node that uses this directory; to back up a running cluster, use snapshot save --endpoints',
     );
+  }
   return error.code === 'IO_FAILED' ? withHint(error, hint) : error;
 }

@@ -35,8 +35,9 @@ export async function saveFromDataDirectory(
   const { data, interrupt } = source;
   let description = '';
   await saveAtomically(out, file, async (beside) => {
-    if (await isInsideDirectory(data, beside))
+    if (await isInsideDirectory(data, beside)) {
       throw invalidTargetError(file, `the path is inside the source data directory ${data}`);
+    }
     return await withScratchFile(path.dirname(beside), async (options) => {
       const copy = await salvageDataDirectory(source, options, stderr);
       try {

@@ -116,11 +116,12 @@ class ScheduledSnapshots {
     // The age is NaN without a snapshot, and negative if a clock was wrong.
     const ageMs = Date.now() - archiveFileTime(newest?.name ?? '');
     this.#dueAt = performance.now() + (ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0);
-    if (newest !== undefined)
+    if (newest !== undefined) {
       this.#newest = {
         clusterId: newest.last.clusterId,
         check: new RestorabilityCheck(parts.dir, newest.name),
       };
+    }
   }
 
   get failures(): readonly (QuorateError | null)[] {

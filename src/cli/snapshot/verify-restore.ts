@@ -37,14 +37,16 @@ async function restoreSourceOf(
 ): Promise<BackupSource> {
   const target = targetOf(flags);
   const { history } = flags;
-  if (await isDirectory(file))
+  if (await isDirectory(file)) {
     return archiveSource(line, { path: file, kind: 'directory', history }, target, interrupt);
+  }
   if (target.type === 'end' && history === undefined) {
     if (file !== '-') await warnOfNewerWrites(io.stderr, file, interrupt);
     return sourceOf(io, file, interrupt);
   }
-  if (file === '-')
+  if (file === '-') {
     throw invalidArgumentError('--revision, --time and --history require a log archive directory');
+  }
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
   return archiveSource(line, { path: file, kind: 'snapshot file', history }, target, interrupt);
@@ -138,10 +140,11 @@ export async function restoreSnapshot(
     `Copy each directory to its host, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
   );
-  if (ids.length === 1)
+  if (ids.length === 1) {
     io.stderr.write(`For standalone mode, use --standalone instead of --peers ${members}.\n`);
-  else
+  } else {
     io.stderr.write('Do not repeat the restore on the other hosts: each run creates a different cluster.\n');
+  }
 }
 
 function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: RestoreFlags): string {
@@ -149,8 +152,9 @@ function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: Res
     ageMs === undefined
       ? 'The backup age is unknown'
       : `The restored time is ${new Date(restored.stateAtMs ?? 0).toISOString()}. The backup is ${formatDuration(ageMs)} old`;
-  if (ageMs === undefined || preserveTtls === true)
+  if (ageMs === undefined || preserveTtls === true) {
     return `${age}. Remaining TTLs and job delays are preserved.\n`;
+  }
   return (
     `${age}. Remaining TTLs and job delays are reduced by this age (keys expired: ${due.keys}, jobs due: ${due.jobs}).` +
     `${due.keys + due.jobs === 0 ? '' : ' To preserve them, restore again with --preserve-ttls.'}\n`

@@ -25,18 +25,20 @@ export async function watchCluster(
   while (await sleepUnlessAborted(systemClock, CHECK_INTERVAL_MS, options.interrupt)) {
     const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_INTERVAL_MS) };
     const nodes = await findSnapshotSources(brief).catch((error: unknown) => {
-      if (toJobError(error).code === 'WRONG_CLUSTER')
+      if (toJobError(error).code === 'WRONG_CLUSTER') {
         reporter.report(
           error,
           'to resume backups, stop the nodes of one cluster or remove them from --endpoints',
         );
+      }
       return [];
     });
     if (nodes.length === 0) continue;
     reporter.forget();
     // Pin the log on every node, because the archiver may fail over to any of them.
-    if (archiver !== null)
+    if (archiver !== null) {
       await Promise.all(nodes.map((node) => reportOutcome(node, 'archiving', brief, archiver.archivedIndex)));
+    }
     const outcome =
       failures().find((each) => each !== null && DIRECTORY_CODES.has(each.code))?.code ?? 'usable';
     if (outcome === 'usable' && isReportedUsable) continue;

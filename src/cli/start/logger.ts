@@ -32,11 +32,12 @@ export async function runWithLog(
   ignoreUserSignals(log);
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn({ warning: name }, message));
-  if (logsFatalErrors)
+  if (logsFatalErrors) {
     process.on('uncaughtException', (thrown) => {
       log.error({ code: 'INTERNAL', stack: inspect(thrown) }, `crashed: ${messageOf(thrown)}`);
       process.exit(EXIT.failed);
     });
+  }
   try {
     await run(log);
     return EXIT.ok;
@@ -56,8 +57,9 @@ export async function runWithLog(
  * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
  */
 function ignoreUserSignals(log: Logger): void {
-  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const)
+  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) {
     process.on(signal, () => log.info({ signal }, `${signal} ignored`));
+  }
 }
 
 /**
@@ -93,8 +95,9 @@ function createAsyncStderrStream(): Writable {
   process.once('exit', () => {
     const waiting = bufferedChunksOf(stream);
     try {
-      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS)
+      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS) {
         writeSync(2, Buffer.concat(waiting));
+      }
     } catch {
       // The log is the only place where this failure could be reported.
     }

@@ -20,8 +20,9 @@ export function withRecoveryHint(
   commandLine: string,
 ): QuorateError {
   const isLost = error.code === 'CORRUPT' || error.code === 'REPAIRING';
-  if (isLost || error.details.reason === 'pendingRestore')
+  if (isLost || error.details.reason === 'pendingRestore') {
     return withHint(error, dataRecoveryHint(settings, commandLine));
+  }
   return error.details.hint === CERTS_HINT ? withHint(error, certsCommandHint(settings)) : error;
 }
 

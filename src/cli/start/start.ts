@@ -106,8 +106,9 @@ async function startNodeWithRetries(
     try {
       return await openNode(settings, { log, readNextSettings });
     } catch (error) {
-      if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until)
+      if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until) {
         throw error;
+      }
       const { code, message, details } = withRecoveryHint(error, settings, commandLine);
       if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
       logged = message;
@@ -130,8 +131,9 @@ function createSighupFilter(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
   return () => {
-    if (!hasTerminal)
+    if (!hasTerminal) {
       log.info({ signal: 'SIGHUP' }, 'SIGHUP ignored: this node was started without a terminal');
+    }
     return hasTerminal;
   };
 }

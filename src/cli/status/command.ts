@@ -39,8 +39,9 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       await printStatus(out, report, { ...health, findings: withConnectionFlags(health.findings, command) });
       // Piped output has no findings, and a slow disk fails no check, so nothing else would mention it.
       if (out.format === 'raw') {
-        for (const { cause, what } of health.findings)
+        for (const { cause, what } of health.findings) {
           if (cause === 'disk-slow') io.stderr.write(`warning: ${what}\n`);
+        }
       }
       const { failedChecks } = health;
       if (failedChecks.length === 0) return;

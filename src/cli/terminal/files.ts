@@ -23,8 +23,9 @@ export async function withInputFile<Result>(
 ): Promise<Result> {
   const found = name === '-' ? null : await stat(name).catch(() => null);
   if (name !== '-' && found?.isFIFO() !== true) return await use(name);
-  if (name === '-' && stdin.isTTY === true)
+  if (name === '-' && stdin.isTTY === true) {
     throw invalidArgumentError('standard input is a terminal; specify a file, or use a pipe');
+  }
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
   using _ = deleteAtExit(dir);
   try {

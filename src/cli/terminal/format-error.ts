@@ -48,10 +48,12 @@ function hintOf(error: QuorateError, clusterFlags: string): string | undefined {
 function serverCertificateHint({ code, cause }: QuorateError): string | undefined {
   if (QuorateError.is(cause)) return serverCertificateHint(cause);
   if (code !== 'UNAUTHENTICATED' || !(cause instanceof Error) || !('code' in cause)) return undefined;
-  if (cause.code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+  if (cause.code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return 'set --endpoints to a name that the TLS certificate lists, or reissue the node certificates with quorate certs --names NAME';
-  if (cause.code === 'CERT_HAS_EXPIRED' || cause.code === 'CERT_NOT_YET_VALID')
+  }
+  if (cause.code === 'CERT_HAS_EXPIRED' || cause.code === 'CERT_NOT_YET_VALID') {
     return "check this host's clock; if it is correct, renew the node's TLS certificate with quorate certs";
+  }
   return "set --tls DIR or QUORATE_TLS to a directory with this cluster's ca.crt, and check that this CA issued the node's certificate for server auth. Behind a proxy that terminates TLS, use the proxy's CA";
 }
 

@@ -98,12 +98,15 @@ export class Output {
     for await (const row of results) {
       if (stdoutClosed.aborted) break;
       count += 1;
-      if (this.format === 'json') await this.write(`${toPrintableJson(row.json)}\n`);
-      else if (this.format === 'raw') await this.#writeRawLine(row.raw);
-      else {
+      if (this.format === 'json') {
+        await this.write(`${toPrintableJson(row.json)}\n`);
+      } else if (this.format === 'raw') {
+        await this.#writeRawLine(row.raw);
+      } else {
         characters += row.cells.reduce((sum, cell) => sum + cell.length, 0);
-        if (waiting.push(row.cells) >= MAX_BUFFERED_ROWS || characters >= MAX_BUFFERED_CHARACTERS)
+        if (waiting.push(row.cells) >= MAX_BUFFERED_ROWS || characters >= MAX_BUFFERED_CHARACTERS) {
           await flush();
+        }
       }
     }
     await flush();

@@ -21,8 +21,9 @@ export class ProgressLine implements Disposable {
     const { isTTY = false, columns = 0 } = this.#stream;
     const atMs = performance.now();
     if (atMs < this.#quietUntilMs) return;
-    if (atMs - this.#shown.atMs < INTERVAL_MS[isTTY ? 'terminal' : 'file'] || line === this.#shown.line)
+    if (atMs - this.#shown.atMs < INTERVAL_MS[isTTY ? 'terminal' : 'file'] || line === this.#shown.line) {
       return;
+    }
     this.#shown = { line, atMs };
     this.#stream.write(
       isTTY ? `${CLEAR_LINE}${line.slice(0, columns > 1 ? columns - 1 : undefined)}` : `${line}\n`,

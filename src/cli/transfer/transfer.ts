@@ -16,8 +16,9 @@ export async function transferLeadership(
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
   // Reject a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
   // itself would accept it as a target.
-  if (target !== null && target.phase !== 'serving')
+  if (target !== null && target.phase !== 'serving') {
     throw new QuorateError('TRANSFER_REJECTED', `${to} is ${target.phase}: ${target.waitingFor}`);
+  }
   const admin = clusterClient({ connection, timeoutMs }, report);
   const { leader, previous, term, leaderlessMs } = await admin.call('transfer', { to });
   const isNew = leader !== previous;

@@ -116,8 +116,9 @@ function toResultJson(result: TxnStepResult): unknown {
   if ('entries' in result) return { entries: result.entries.map(toEntryJson), more: result.more };
   if ('succeeded' in result) return { ...result, results: result.results.map(toResultJson) };
   if ('deleted' in result) return { ...result, previous: result.previous.map(toEntryJson) };
-  if ('value' in result)
+  if ('value' in result) {
     return { value: result.value.toString(), revision: result.revision, remainingMs: result.remainingMs };
+  }
   const { revision, previous } = result;
   return previous === undefined ? { revision } : { revision, previous: toEntryJson(previous) };
 }

@@ -20,10 +20,11 @@ export async function watch(
   target: string | { readonly prefix: string },
   { from, snapshot = false, filter, previous, limit = Number.POSITIVE_INFINITY }: WatchFlags,
 ): Promise<void> {
-  if (interrupt === null && limit === Number.POSITIVE_INFINITY)
+  if (interrupt === null && limit === Number.POSITIVE_INFINITY) {
     throw notInShellError(
       'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal',
     );
+  }
   const options = { from: snapshot ? 'snapshot' : from, filter, previous, timeoutMs } as const;
   const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
   let revisions = 0;

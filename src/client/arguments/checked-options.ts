@@ -137,10 +137,11 @@ export function checkReadHasNoOptions(extra: unknown): void {
 
 export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
   checkIsObject(options, kind);
-  if (isBuiltIn(options))
+  if (isBuiltIn(options)) {
     throw invalidArgumentError(
       `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not ${BUILT_INS}`,
     );
+  }
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
       throw invalidArgumentError(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
@@ -171,8 +172,9 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   }
   if (isBuiltIn(given)) throw invalidArgumentError(`${what} must be an object, not ${BUILT_INS}`);
   for (const field of Object.keys(given)) {
-    if (!fields.includes(field))
+    if (!fields.includes(field)) {
       throw invalidArgumentError(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
+    }
   }
 }
 
@@ -183,8 +185,9 @@ export function toTimeoutAndSignal(
 ): TimeoutAndSignal {
   checkIsObject(options, null);
   const { timeoutMs = connectionTimeoutMs, signal } = options;
-  if (signal !== undefined && !isSignal(signal))
+  if (signal !== undefined && !isSignal(signal)) {
     throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
+  }
   if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
   const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
   return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
@@ -286,10 +289,11 @@ function checkLogin({ user, password, accessToken }: ConnectOptions): string | n
     user.includes(':') ||
     typeof password !== 'string' ||
     accessToken !== undefined
-  )
+  ) {
     throw invalidArgumentError(
       'password authentication requires user (without a colon) and password, and no accessToken',
     );
+  }
   const base64 = btoa(String.fromCharCode(...encoder.encode(`${user}:${password}`)));
   return PASSWORD_TOKEN_PREFIX + base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
@@ -389,10 +393,12 @@ export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
   const leased = toLeaseField(options);
   const keeps = checkBoolean('keepTtl', options.keepTtl, false);
   if (!keeps && options.ttlMs === undefined) return leased;
-  if (keeps && options.ttlMs !== undefined)
+  if (keeps && options.ttlMs !== undefined) {
     throw invalidArgumentError('ttlMs and keepTtl are mutually exclusive');
-  if (leased.lease !== undefined && !(keeps && leased.lease === 'keep'))
+  }
+  if (leased.lease !== undefined && !(keeps && leased.lease === 'keep')) {
     throw invalidArgumentError('a key cannot have both a lease and a TTL');
+  }
   return keeps ? { ...leased, ttlMs: 'keep' } : toTtlField(options);
 }
 
@@ -450,8 +456,9 @@ export function checkAmount(by: number | bigint): bigint {
 }
 
 export function checkFunction(name: string, value: unknown): void {
-  if (typeof value !== 'function')
+  if (typeof value !== 'function') {
     throw invalidArgumentError(`${name} must be a function, not ${describeValue(value)}`);
+  }
 }
 
 /**

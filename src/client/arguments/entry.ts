@@ -106,9 +106,11 @@ export class Entry<Out = Uint8Array> {
     this.lease = record.lease;
     this.remainingMs = record.remainingMs;
     this.#codec = codec;
-    if (isRaw) this.value = codec.decode(this.valueBytes);
-    else
+    if (isRaw) {
+      this.value = codec.decode(this.valueBytes);
+    } else {
       Object.defineProperty(this, 'value', keysOnly ? { ...Entry.#VALUE, enumerable: false } : Entry.#VALUE);
+    }
   }
 
   /** Returns the value decoded as UTF-8 text. */

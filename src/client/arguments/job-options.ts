@@ -160,10 +160,11 @@ export function toPush<In>(
 
 function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'dedupId' | 'dedupMs'> {
   if (dedupId === undefined && dedupMs === undefined) return { dedupId: new Uint8Array(0), dedupMs: 0 };
-  if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH)
+  if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH) {
     throw invalidArgumentError(
       `dedupId must be a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
     );
+  }
   return {
     dedupId: keyBytes(dedupId, undefined),
     dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_WINDOW_MS),
@@ -187,8 +188,9 @@ function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
   if (runAt === undefined) return checkDelay('delayMs', delayMs ?? 0);
   if (delayMs !== undefined) throw invalidArgumentError('delayMs and runAt are mutually exclusive');
   const atMs: unknown = runAt?.valueOf();
-  if (typeof atMs === 'number' && (atMs === 0 || atMs >= MIN_RUN_AT_MS) && atMs - wallMs <= MAX_DELAY_MS)
+  if (typeof atMs === 'number' && (atMs === 0 || atMs >= MIN_RUN_AT_MS) && atMs - wallMs <= MAX_DELAY_MS) {
     return Math.max(0, Math.ceil(atMs - wallMs));
+  }
   throw invalidArgumentError(
     `runAt must be a valid Date or milliseconds (not seconds) since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
   );

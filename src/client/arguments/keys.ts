@@ -72,9 +72,11 @@ function bytesOfText(text: string): Uint8Array {
   const bytes: number[] = [];
   for (const character of text) {
     const code = character.codePointAt(0) ?? 0;
-    if (code < 0xd800 || code > 0xdfff) bytes.push(...encoder.encode(character));
-    else if (code >= ESCAPE_BASE + 0x80 && code <= ESCAPE_BASE + 0xff) bytes.push(code - ESCAPE_BASE);
-    else {
+    if (code < 0xd800 || code > 0xdfff) {
+      bytes.push(...encoder.encode(character));
+    } else if (code >= ESCAPE_BASE + 0x80 && code <= ESCAPE_BASE + 0xff) {
+      bytes.push(code - ESCAPE_BASE);
+    } else {
       const shown = `U+${code.toString(16).toUpperCase()}`;
       throw invalidArgumentError(`the key cannot be encoded: lone surrogate ${shown}`);
     }

@@ -51,14 +51,16 @@ const RANGE_USAGE = 'range must be { prefix } or { start, end }';
  * so that a misspelled field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
-  if (typeof range !== 'object' || range === null || Array.isArray(range))
+  if (typeof range !== 'object' || range === null || Array.isArray(range)) {
     throw invalidArgumentError(`${RANGE_USAGE}, not ${describeValue(range)}`);
+  }
   for (const field of Object.keys(range)) {
-    if (field !== 'prefix' && field !== 'start' && field !== 'end' && field !== 'includeInternal')
+    if (field !== 'prefix' && field !== 'start' && field !== 'end' && field !== 'includeInternal') {
       throw invalidArgumentError(
         `${RANGE_USAGE}, not { ${field} }`,
         field === 'after' ? CURSOR_HINT : undefined,
       );
+    }
   }
   if ('prefix' in range) {
     if ('start' in range || 'end' in range) {

@@ -28,8 +28,9 @@ const MAX_SHOWN_ISSUES = 3;
 /** Returns a function that gives the schema's output for a value. Its error has the schema's issues as `cause`. */
 export function createValidator<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
   const standard = schema?.['~standard'];
-  if (typeof standard?.validate !== 'function')
+  if (typeof standard?.validate !== 'function') {
     throw invalidArgumentError('schema must implement Standard Schema (e.g. zod or valibot)');
+  }
   return (value) => {
     const result = standard.validate(value);
     if ('then' in result) {

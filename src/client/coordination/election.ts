@@ -115,8 +115,9 @@ export class Election<In = Value, Out = DecodedValue<In>> {
       for (;;) {
         const end = await this.#workAsLeader(await this.campaign(value, options), work, options.signal);
         if (end === 'finished') return;
-        if (end === 'failed')
+        if (end === 'failed') {
           await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMER_MS, signal: options.signal });
+        }
       }
     } catch (error) {
       const code = QuorateError.is(error) ? error.code : null;

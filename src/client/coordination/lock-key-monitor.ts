@@ -108,8 +108,9 @@ export class LockKeyMonitor {
       urgency,
     } as const;
     const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
-      if (news.type === 'changes') onDeleted();
-      else if (news.type === 'ended') {
+      if (news.type === 'changes') {
+        onDeleted();
+      } else if (news.type === 'ended') {
         end();
         ended(news.error);
       }

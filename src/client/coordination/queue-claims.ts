@@ -138,8 +138,9 @@ export class QueueClaims<Out> {
    */
   #forceLateRenewal(): void {
     const { id, ttlMs, remainingMs } = this.lease;
-    if (remainingMs > ttlMs / 2 || this.#driver.now() < this.#forcedRenewalAt + ttlMs / RENEWALS_PER_TTL)
+    if (remainingMs > ttlMs / 2 || this.#driver.now() < this.#forcedRenewalAt + ttlMs / RENEWALS_PER_TTL) {
       return;
+    }
     this.#forcedRenewalAt = this.#driver.now();
     void Promise.allSettled([this.#store.context.leases.renew(id, untraced({}))]);
     this.#driver.flush();

@@ -224,10 +224,11 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     const leftMs = this.#calls.driver.countDown(limits);
     while (!claim.isSettled) {
       const code = limits.signal?.aborted === true ? 'ABORTED' : leftMs() > 0 ? null : 'TIMEOUT';
-      if (code !== null)
+      if (code !== null) {
         throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
           outcome: 'unknown',
         });
+      }
       await this.#calls.waitAtMost(claim.settled, { ...limits, timeoutMs: Math.max(1, leftMs()) });
     }
     const error = await claim.settled;

@@ -69,9 +69,11 @@ export class QueueStore<Out> {
 
   async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
     const range = { after, before: '~', size: PAGE_JOBS };
-    for await (const ids of this.#pages(directoriesOf([status]), range, limits))
-      for (const job of await Promise.all(ids.map((id) => this.get(id, limits))))
+    for await (const ids of this.#pages(directoriesOf([status]), range, limits)) {
+      for (const job of await Promise.all(ids.map((id) => this.get(id, limits)))) {
         if (job?.status === status) yield job;
+      }
+    }
   }
 
   /**
@@ -150,8 +152,9 @@ export class QueueStore<Out> {
       const ids: string[] = [];
       for (const prefix of dirs.map((dir) => this.key(dir))) {
         const range = { start: `${prefix}${last}\0`, end: prefix + before };
-        for await (const { key } of this.#keys.scan(range, { ...limits, limit: size, keysOnly: true }))
+        for await (const { key } of this.#keys.scan(range, { ...limits, limit: size, keysOnly: true })) {
           ids.push(key.slice(prefix.length));
+        }
       }
       const page = [...new Set(ids)].toSorted().slice(0, size);
       yield page.filter((id) => parseStoredJobId(id) !== null);

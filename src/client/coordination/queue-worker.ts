@@ -160,12 +160,16 @@ export class QueueWorker<Out> {
       } catch (error) {
         const named = QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : undefined;
         const code = named?.code ?? 'INTERNAL';
-        if (code === 'ABORTED' || (code === 'CLOSED' && !wasClosed)) this.stop();
-        else if (isTransient(error) || ['LEASE_NOT_FOUND', 'FENCED', 'TOO_MANY_LEASES'].includes(code))
+        if (code === 'ABORTED' || (code === 'CLOSED' && !wasClosed)) {
+          this.stop();
+        } else if (isTransient(error) || ['LEASE_NOT_FOUND', 'FENCED', 'TOO_MANY_LEASES'].includes(code)) {
           this.#report(named);
-        else this.#stopWith(named ?? error);
-        if (code === 'TOO_MANY_LEASES')
+        } else {
+          this.#stopWith(named ?? error);
+        }
+        if (code === 'TOO_MANY_LEASES') {
           await this.#calls.pause(CLAIM_RETRY_DELAY_MS, { timeoutMs: CLAIM_RETRY_DELAY_MS, signal });
+        }
       }
     }
     forget();
@@ -258,8 +262,9 @@ export class QueueWorker<Out> {
       if (isProbeDue && unstarted.length > 0) await this.#probe(claim);
       const busyMs = driver.now() - beganAt;
       if (busyMs < SLICE_MS) continue;
-      while (claims.isRenewalDue && !claims.lease.lost.aborted && driver.now() < beganAt + 2 * busyMs)
+      while (claims.isRenewalDue && !claims.lease.lost.aborted && driver.now() < beganAt + 2 * busyMs) {
         await this.#calls.pause(1, CLEANUP_LIMITS);
+      }
       return;
     }
   }
@@ -346,11 +351,13 @@ export class QueueWorker<Out> {
     // Like a default timeout, this does not run while the last write waits behind a burst that the cluster serves.
     const leftMs = driver.countDown({ ...this.#calls.limits({}), timeoutMs });
     const check = (): void => {
-      if (leftMs() > 0) this.#cancelGiveUp = driver.schedule(leftMs(), check);
-      else
+      if (leftMs() > 0) {
+        this.#cancelGiveUp = driver.schedule(leftMs(), check);
+      } else {
         this.#giveUp.abort(
           new QuorateError('TIMEOUT', 'the worker stopped while the cluster was unavailable'),
         );
+      }
     };
     check();
   }

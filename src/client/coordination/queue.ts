@@ -218,8 +218,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
     checkOptionNames('listJobs', options);
     const { status = 'waiting', after = '0' } = options;
-    if (!JOB_STATUSES.includes(status))
+    if (!JOB_STATUSES.includes(status)) {
       throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
+    }
     try {
       yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
     } catch (error) {
@@ -282,8 +283,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     const statuses = REMOVABLE_STATUSES.filter(
       (each) => options.status === undefined || each === options.status,
     );
-    if (statuses.length === 0)
+    if (statuses.length === 0) {
       throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
+    }
     return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
   }
 

@@ -116,8 +116,9 @@ async function* registerOnce(
     stopMonitoring = monitor.monitor({ key, revision }, lease, 'low');
     let reported: QuorateError | null = null;
     for (;;) {
-      if (lease.overdue === null || lease.overdue === reported)
+      if (lease.overdue === null || lease.overdue === reported) {
         await untilOverdueOrEnded(calls, lease, signal);
+      }
       if (lease.lost.aborted || signal?.aborted === true) break;
       reported = lease.overdue;
       if (reported !== null) yield lossError(reported, ' may have been lost');

@@ -77,8 +77,9 @@ export class Semaphore {
       );
       let [holders] = results;
       const until = (): boolean => (holders -= 1) < this.#permits;
-      if (holders >= this.#permits)
+      if (holders >= this.#permits) {
         await deadline.waitForDeletions({ range: held, revision, until }, lease.lost);
+      }
       if (holders < this.#permits) return;
     }
   }

@@ -115,8 +115,9 @@ export class WaitDeadline {
     try {
       await this.repeat((limits) => lease.revoke(limits));
     } catch (error) {
-      if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code))
+      if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code)) {
         throw error;
+      }
     }
   }
 
@@ -156,8 +157,9 @@ export class WaitDeadline {
         };
         const stream = driver.watch(terms, timeoutMs, (news) => {
           if (news.type === 'ended') return news.error.code === 'COMPACTED' ? wake() : reject(news.error);
-          for (const event of news.type === 'changes' ? news.events : [])
+          for (const event of news.type === 'changes' ? news.events : []) {
             if (event.type === 'delete') onDeleted(keyText(event.key)).catch(reject);
+          }
         });
         undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));

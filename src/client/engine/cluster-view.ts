@@ -45,8 +45,9 @@ export class ClusterView {
     this.#term = Math.max(this.#term, term);
     // Ignore a report that has an older membership index and lists different members. If it lists the same members,
     // accept it despite its index, because their addresses may be newer.
-    if (membersIndex < this.#membersIndex && joinMemberIds(members) !== joinMemberIds(this.#members))
+    if (membersIndex < this.#membersIndex && joinMemberIds(members) !== joinMemberIds(this.#members)) {
       return false;
+    }
     this.#membersIndex = Math.max(this.#membersIndex, membersIndex);
     this.#members = members;
     return true;

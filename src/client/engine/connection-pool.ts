@@ -201,9 +201,11 @@ export class ConnectionPool {
     const { phase } = endpoint;
     const isDrained = phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0;
     // Only a handshake rejects for good: the next one may present newer credentials than this connection did.
-    if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure)))
+    if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) {
       endpoint.onClosed(now, this.#random);
-    else endpoint.failed(failure, now, this.#random);
+    } else {
+      endpoint.failed(failure, now, this.#random);
+    }
     this.#rebuildOpenConnections();
     this.#hasConflictingLeaders &&= hasConflictingLeaders(this.#links);
     if (!this.#isSeedOrMember(endpoint)) this.#endpoints.delete(endpoint.address);
@@ -225,8 +227,9 @@ export class ConnectionPool {
       const message = `the node belongs to cluster ${welcome.clusterId}, not to ${this.view.clusterId}`;
       return this.drop(connection, new QuorateError('WRONG_CLUSTER', message), now);
     }
-    if (this.#isConnectedTo(welcome.nodeId))
+    if (this.#isConnectedTo(welcome.nodeId)) {
       return this.#dropDuplicate(endpoint, connection, welcome.nodeId, now);
+    }
     this.view.clusterId = welcome.clusterId;
     this.view.originalClusters = welcome.originalClusters;
     this.view.limits = welcome.limits;
@@ -269,16 +272,18 @@ export class ConnectionPool {
   #applyTopology(topology: Topology, now: Millis): void {
     this.#hasConflictingLeaders = hasConflictingLeaders(this.#links);
     if (this.view.update(topology) && this.#options.discover) this.#addMemberEndpoints(topology, now);
-    for (const endpoint of this.#endpoints.values())
+    for (const endpoint of this.#endpoints.values()) {
       if (!this.#isSeedOrMember(endpoint)) this.#removeEndpoint(endpoint, now);
+    }
   }
 
   #addMemberEndpoints(topology: Topology, now: Millis): void {
     const named = memberIdsByAddress(topology, this.#endpoints.values());
     for (const [address, nodeId] of named) {
       const known = this.#endpoints.get(address);
-      if (known !== undefined) known.expectNode(nodeId);
-      else if (this.#endpoints.size < MAX_ENDPOINTS) {
+      if (known !== undefined) {
+        known.expectNode(nodeId);
+      } else if (this.#endpoints.size < MAX_ENDPOINTS) {
         const endpoint = new EndpointState(address, false, nodeId);
         endpoint.phase = { kind: 'idle', dialAt: now + DISCOVERY_DELAY_MS };
         this.#endpoints.set(address, endpoint);
@@ -339,8 +344,9 @@ export class ConnectionPool {
     if (this.#links.length < this.#endpoints.size) this.#dialDueEndpoints(now);
     if (this.#settlesAt === null || this.#settlesAt === Infinity) return;
     const isOver = now >= this.#settlesAt && !isInGrace;
-    if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed))
+    if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed)) {
       this.#settlesAt = null;
+    }
   }
 
   /**
@@ -472,8 +478,9 @@ export class ConnectionPool {
       const { phase } = endpoint;
       if (phase.kind === 'dialing') wakeAt = Math.min(wakeAt, phase.deadline);
       if (phase.kind === 'open') wakeAt = Math.min(wakeAt, phase.link.wakeAt(now));
-      if (phase.kind === 'idle' && this.#shouldDial(endpoint))
+      if (phase.kind === 'idle' && this.#shouldDial(endpoint)) {
         wakeAt = Math.min(wakeAt, endpoint.dialAt(this.#redialUrgency(now)));
+      }
     }
     return wakeAt;
   }

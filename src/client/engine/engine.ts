@@ -252,8 +252,9 @@ export class Engine {
     this.#handleProcessPause(now);
     // A synchronous loop that makes very many calls can take seconds, in which none of them can complete.
     // That time must not count toward their default timeouts.
-    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS)
+    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS) {
       this.#requests.restartTimeouts(this.#firstSubmitAt, now);
+    }
     this.#firstSubmitAt = Infinity;
     this.#expireRequestsAndWatches(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
@@ -324,8 +325,9 @@ export class Engine {
       const error = new QuorateError('FRAME_INVALID', 'sent a message before the handshake');
       return this.#connections.drop(connection, error, now);
     }
-    if ((message.type === 'failed' || message.type === 'writeResponse') && isUnauthenticated(message))
+    if ((message.type === 'failed' || message.type === 'writeResponse') && isUnauthenticated(message)) {
       return this.#logInAgain(link, message, now);
+    }
     switch (message.type) {
       case 'writeResponse':
       case 'readResponse': {
@@ -350,8 +352,9 @@ export class Engine {
       case 'progress':
       case 'events': {
         const violation = this.watches.onMessage(link, message, now);
-        if (violation !== null)
+        if (violation !== null) {
           this.#connections.drop(connection, failures.protocolViolation(link, violation), now);
+        }
         return;
       }
       case 'pong':
@@ -419,8 +422,9 @@ export class Engine {
     // If the timer fired late, responses may be waiting unread in the sockets, so suspend timeouts for
     // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise nothing
     // would ever time out in a process whose timers are always late.
-    if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil)
+    if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil) {
       this.#graceUntil = now + LATE_TIMER_GRACE_MS;
+    }
     if (pausedMs < PROCESS_PAUSE_THRESHOLD_MS) return;
     this.#connections.extendTimeouts(pausedMs);
     this.watches.extendTimeouts(pausedMs);
@@ -432,11 +436,12 @@ export class Engine {
     // If the client's own cluster has no leader and another cluster responds, it was probably replaced by that one.
     const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
     this.#requests.expire(now, isInGrace, (request) => this.#queuedTimeoutError(request, now), cause);
-    if (!isInGrace)
+    if (!isInGrace) {
       this.watches.expire(
         now,
         () => cause() ?? this.#unreachableError(now) ?? failures.watchStartTimeoutError(),
       );
+    }
   }
 
   #queuedTimeoutError(request: PendingRequest, now: Millis): QuorateError {

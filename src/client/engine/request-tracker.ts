@@ -330,8 +330,9 @@ export class RequestTracker {
     this.sessions?.advance(now, () => this.waiting.needsSession);
     if (routes.links.length === 0) return;
     if (this.#history.state === 'unverified') this.#startRollbackCheck(now);
-    for (const request of this.waiting.order.updateRoute(routes, this.#open))
+    for (const request of this.waiting.order.updateRoute(routes, this.#open)) {
       this.#staleRetries.markUnknown(request);
+    }
     for (const queue of this.waiting.queues(() => hasFreeSequence(this.sessions))) {
       for (const request of queue) {
         if (this.waiting.isHeldBack(request)) continue;
@@ -375,8 +376,9 @@ export class RequestTracker {
     const leftMs = request.deadline - now;
     link.add(request, now);
     request.node = link.nodeId;
-    if (this.#retry)
+    if (this.#retry) {
       this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), link.arrivesBy(request)));
+    }
     this.waiting.order.sent(request);
     this.#outbox.add(link.connection, toClientMessage(request, serverTimeoutMs(leftMs)), request.bytes);
   }
@@ -423,8 +425,9 @@ export class RequestTracker {
   #succeed(request: PendingRequest, response: ResponseMessage): void {
     if (request.phase.at === 'settled') return;
     this.#remove(request);
-    if (response.type === 'writeResponse' && response.response.type !== 'failure')
+    if (response.type === 'writeResponse' && response.response.type !== 'failure') {
       this.#staleRetries.markMaybeApplied(request);
+    }
     if (request.attempts > 1) this.#budget.refund();
     if (response.type === 'writeResponse') settleSequence(request, response);
     this.#deliverResult(request, {

@@ -114,8 +114,9 @@ export class WatchTracker {
    * description of the protocol violation, and the caller must close the connection.
    */
   onMessage(link: NodeConnection, message: WatchMessage, now: Millis): string | null {
-    if (message.type === 'progress')
+    if (message.type === 'progress') {
       return this.#applyMessage(link, message.id, now, (watch) => watch.progress(message));
+    }
     // If more events of this revision will follow, these events must be buffered. Copy their bytes in that case,
     // because `message.events` points into the received frame and would keep all of it in memory.
     const encoded = message.more ? new Uint8Array(message.events) : message.events;
@@ -186,8 +187,9 @@ export class WatchTracker {
     watch.retryAt = now + Math.max(delayMs, error.details.retryAfterMs ?? 0);
     watch.avoid = attachment?.link ?? null;
     // A node that lacks a leader says so when it has one again. Nothing announces the end of any other cause.
-    if (watch.avoid !== null && error.code !== 'NO_QUORUM')
+    if (watch.avoid !== null && error.code !== 'NO_QUORUM') {
       watch.avoid.rejectsWatchesUntil = now + WATCH_REJECTION_BACKOFF_MS;
+    }
     watch.bestError = moreInformativeError(watch.bestError, error);
     this.#detach(watch);
     this.#waiting.add(watch);
@@ -314,8 +316,9 @@ export class WatchTracker {
   }
 
   closeAll(failure: QuorateError | null): void {
-    for (const watch of this.#open.values())
+    for (const watch of this.#open.values()) {
       this.#failWatch(watch, clientClosedError('not-applied', failure));
+    }
   }
 
   #failWatch(watch: OpenWatch, error: QuorateError): void {
@@ -332,8 +335,9 @@ export class WatchTracker {
 
   /** Extends the watches' silence timeouts by `pausedMs`, the time for which this process was paused. */
   extendTimeouts(pausedMs: Millis): void {
-    for (const { attachment } of this.#open.values())
+    for (const { attachment } of this.#open.values()) {
       if (attachment !== null) attachment.lastEventAt += pausedMs;
+    }
   }
 
   take(): readonly WatchUpdate[] {

@@ -403,10 +403,11 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
     // Other errors are thrown in the loop, but an application that passes a listener has no loop.
-    if (typeof options === 'function' || typeof arguments[2] === 'function')
+    if (typeof options === 'function' || typeof arguments[2] === 'function') {
       throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
+    }
     // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
     // without a third argument was probably meant as the start revision, and is rejected.
     const given = arguments.length > 2 ? withoutIndex(options) : options;

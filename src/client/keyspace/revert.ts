@@ -51,8 +51,9 @@ export async function revert(
     throw new QuorateError('CONFLICT', `the key has changed: ${state}`, { outcome: 'not-applied' });
   }
   const terms = { ...limits(), ...('fence' in options && { fence: options.fence }), ifRevision };
-  if (earlier === undefined)
+  if (earlier === undefined) {
     return { type: 'delete', revision: (ifRevision === 0 ? now : await keys.delete(key, terms)).revision };
+  }
   const lifetime = now.entry && (now.entry.lease === 0n ? { keepTtl: true } : { keepLease: true });
   return { type: 'put', revision: (await keys.put(key, earlier.value, { ...terms, ...lifetime })).revision };
 }

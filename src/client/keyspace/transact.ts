@@ -373,8 +373,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   #bufferWrite(key: Key, write: BufferedWrite): void {
     this.#attempt.checkOpen();
     const text = this.#storedName(key);
-    if (write.type !== 'increment' && this.#attempt.writes.get(text)?.type === 'increment')
+    if (write.type !== 'increment' && this.#attempt.writes.get(text)?.type === 'increment') {
       throw setAndIncrementError(key);
+    }
     this.#attempt.writes.set(text, write);
   }
 

@@ -147,8 +147,9 @@ export class TransactionTurn {
   reportCommit(): void {
     const own = this.#state;
     if (own.is !== 'held') return;
-    for (const turn of this.#blocked)
+    for (const turn of this.#blocked) {
       if (turn.#state.is === 'waiting' && turn.#state.since > own.since) turn.#onProgress();
+    }
   }
 
   /** Gives up the turn, or the wait for it. */
@@ -188,8 +189,9 @@ export class TransactionTurn {
   }
 
   #blockerIn(holders: TurnTable['readers'], keys: Iterable<string>): TransactionTurn | null {
-    for (const key of keys)
+    for (const key of keys) {
       for (const turn of holders.get(key) ?? []) if (this.#startedAt < turn.#blocksBefore) return turn;
+    }
     return null;
   }
 
@@ -197,8 +199,9 @@ export class TransactionTurn {
     this.#unlist();
     this.#state = { is: 'held', keys, since };
     if (keys.ranges.length > 0) this.#table.rangeReaders.set(this, keys.ranges);
-    for (const [holders, key] of this.#rowsOf(keys))
+    for (const [holders, key] of this.#rowsOf(keys)) {
       holders.set(key, (holders.get(key) ?? new Set<TransactionTurn>()).add(this));
+    }
   }
 
   #unlist(): void {

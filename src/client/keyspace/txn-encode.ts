@@ -94,8 +94,9 @@ function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
 function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
   if (named.length !== 1) throw invalidArgumentError('a comparison requires one of key, prefix, start');
-  if (Object.hasOwn(compare, 'end') && named[0] !== 'start')
+  if (Object.hasOwn(compare, 'end') && named[0] !== 'start') {
     throw invalidArgumentError('a comparison with end requires start');
+  }
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
@@ -119,11 +120,12 @@ function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
 
 function toStep(step: TxnStep<unknown>, outer: AnyView): WireStep {
   checkStepFields(step);
-  if ('push' in step)
+  if ('push' in step) {
     return {
       ...toPush(pushTargetOf<unknown>(step.push, outer), step.value, step),
       ...toFenceField(step, outer),
     };
+  }
   return toKeyStep(step, resolveKeyspaceView(step, outer));
 }
 
@@ -172,8 +174,9 @@ function toReadStep(
   step: GetStep | GetManyStep | ScanStep | CountStep,
   view: KeyspaceView<never, unknown>,
 ): WireStep {
-  if ('count' in step)
+  if ('count' in step) {
     return splitStep(visibleSubranges(view.range(step.count), view.hiddenIn(step.count)), countQuery);
+  }
   const atRevision = checkAtRevision(step.atRevision);
   if ('scan' in step) {
     const parts = visibleSubranges(view.range(step.scan), view.hiddenIn(step.scan));
@@ -187,8 +190,9 @@ function toReadStep(
 }
 
 function checkStepFields(step: TxnStep<unknown>): void {
-  if (typeof step !== 'object' || step === null)
+  if (typeof step !== 'object' || step === null) {
     throw invalidArgumentError('a transaction operation must be an object');
+  }
   const [verb, ...more] = Object.keys(STEP_FIELDS).filter((each) => each in step);
   if (verb === undefined || more.length > 0) {
     throw invalidArgumentError(

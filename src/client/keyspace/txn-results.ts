@@ -56,8 +56,9 @@ function stepResult<Out>(
   if (result?.type === 'queuePush') return checkResultType('push' in step, toPushResult(result));
   if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
   if (result?.type === 'txn' && 'delete' in step) return toDeleteResult(mergeDeleteResults(result), view);
-  if (result?.type === 'txn')
+  if (result?.type === 'txn') {
     return stepResult(step, mergeScanResults(result, 'scan' in step ? step.limit : undefined), view);
+  }
   if (result?.type === 'get') return entriesOf(step, result.records, view);
   if (result?.type === 'scan') return toScanResult(step, result, result.more, view);
   if (result?.type === 'historical') {

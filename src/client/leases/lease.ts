@@ -115,8 +115,9 @@ export class Lease implements AsyncDisposable {
     // signal before the overdue timer fires.
     if (this.remainingMs === 0 && !this.#ended && this.#overdue === null) {
       const reason = notRenewedError(this.id, this.#failure);
-      if (this.onOverdue === undefined) this.abandon(reason);
-      else {
+      if (this.onOverdue === undefined) {
+        this.abandon(reason);
+      } else {
         this.#overdue = reason;
         this.onOverdue();
       }

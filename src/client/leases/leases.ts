@@ -159,8 +159,9 @@ export class Leases {
       },
     );
     this.#renewing.add(lease);
-    if (this.#renewing.size === 1 || this.#checkIntervalMs !== CHECK_INTERVAL_MS)
+    if (this.#renewing.size === 1 || this.#checkIntervalMs !== CHECK_INTERVAL_MS) {
       this.#scheduleClockCheck(CHECK_INTERVAL_MS);
+    }
     return lease;
   }
 

@@ -185,8 +185,9 @@ export class EngineDriver {
 
   /** Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less. */
   call(work: RequestPayload, limits: TimeoutAndSignal): Promise<ResponseMessage> {
-    if (limits.signal !== undefined || this.#platform.trace?.isOn() === true)
+    if (limits.signal !== undefined || this.#platform.trace?.isOn() === true) {
       return this.start(work, limits).response;
+    }
     return new Promise<ResponseMessage>((resolve, reject) => {
       this.#submit(work, limits, { resolve, reject });
     });
@@ -226,8 +227,9 @@ export class EngineDriver {
 
   #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: CallDescription | null): CancellableCall {
     const { signal } = limits;
-    if (signal?.aborted === true)
+    if (signal?.aborted === true) {
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
+    }
     let id = 0;
     const cancel = (reason: unknown): void => {
       this.#engine.abort(id, reason);
@@ -358,8 +360,9 @@ export class EngineDriver {
 
   #send(frames: readonly OutgoingFrame[]): void {
     this.#readsSinceSend = 0;
-    for (const { connection, messages } of frames)
+    for (const { connection, messages } of frames) {
       this.#sockets.get(connection)?.send(encodeClientMessages(messages));
+    }
   }
 
   #notifyWatchers(): void {

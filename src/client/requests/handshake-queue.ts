@@ -94,8 +94,9 @@ export class HandshakeQueue {
     return {
       send: (frame) => socket?.send(frame),
       close: () => {
-        if (queue.waiting.delete(startLater))
+        if (queue.waiting.delete(startLater)) {
           queueMicrotask(() => events.closed('the connection was closed'));
+        }
         socket?.close();
       },
     };

@@ -149,8 +149,9 @@ export function dial(
 ): ClientSocket {
   // A proxy that serves `/kv/` redirects `/kv`.
   const target = address.includes('/') ? `${address}/` : address;
-  if (credentials?.tls !== null || credentials.token === null)
+  if (credentials?.tls !== null || credentials.token === null) {
     return open(platform, credentials, target, events);
+  }
   let isWanted = true;
   // A browser's probe opens, and the node then closes it with the rejection.
   let socket = open(platform, null, address + TLS_PROBE_TARGET, {

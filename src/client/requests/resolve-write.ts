@@ -81,8 +81,9 @@ export async function resolveWrite(
 function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {
   if (resolution.type === 'never') return { outcome: 'not-applied', error: undefined };
   const { response } = resolution;
-  if (response.type === 'failure')
+  if (response.type === 'failure') {
     return { outcome: 'not-applied', error: errorFromFailure(response.failure) };
+  }
   if (response.type === 'txn' && !response.succeeded && response.results.length === 0) {
     return { outcome: 'not-applied', error: new QuorateError('CONFLICT', 'its condition failed') };
   }

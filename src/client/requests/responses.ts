@@ -102,8 +102,9 @@ export function unwrapReadResponse<T extends QueryResultType>(
   type: T,
   response: ResponseMessage,
 ): TypedReadResponse<T> {
-  if (response.type === 'readResponse' && response.result.type === 'failure')
+  if (response.type === 'readResponse' && response.result.type === 'failure') {
     throw errorFromFailure(response.result.failure);
+  }
   if (response.type === 'readResponse' && isReadResponseOfType(type, response)) return response;
   throw unexpectedResponse(type);
 }

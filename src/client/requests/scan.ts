@@ -38,8 +38,9 @@ export async function* iterateScanEntries<Out>(
 ): AsyncGenerator<Entry<Out>, void, undefined> {
   const planned = plan();
   if (planned === null) return;
-  for await (const { records } of fetchPages(planned))
+  for await (const { records } of fetchPages(planned)) {
     for (const record of records) yield view.entry(record, planned.terms);
+  }
 }
 
 /** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */

@@ -50,8 +50,9 @@ export class ServiceListeners {
   update(engine: Engine): void {
     const now = this.#platform.now();
     const service = engine.service(now);
-    if (service === 'available' || this.#subscriptions.size > 0) this.#warnAt = null;
-    else if (service === 'lost' && now >= (this.#warnAt ??= now + WARN_AFTER_MS)) {
+    if (service === 'available' || this.#subscriptions.size > 0) {
+      this.#warnAt = null;
+    } else if (service === 'lost' && now >= (this.#warnAt ??= now + WARN_AFTER_MS)) {
       this.#warnAt = Infinity;
       const { code, message } = engine.outageError(now);
       this.#platform.warn?.(new QuorateError(code, `the cluster is still unavailable: ${message}`));

@@ -15,8 +15,10 @@ export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (
     if (current === undefined || now >= current.endsAt) current = { endsAt: now + WINDOW_MS, count: 0 };
     windows.set(code, current);
     current.count += 1;
-    if (current.count <= WARNINGS_PER_WINDOW) platform.warn?.(warning);
-    else if (current.count === WARNINGS_PER_WINDOW + 1)
+    if (current.count <= WARNINGS_PER_WINDOW) {
+      platform.warn?.(warning);
+    } else if (current.count === WARNINGS_PER_WINDOW + 1) {
       platform.warn?.(new Error(`${warning.message} (similar warnings are suppressed for up to a minute)`));
+    }
   };
 }

@@ -128,8 +128,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     try {
       await this.#waitFor(1, this.#calls.startLimits(options));
       if (options.signal?.aborted === true) this.close();
-      if (this.#end === null)
+      if (this.#end === null) {
         this.#releaseSignal = this.#calls.driver.onAbort(options.signal, () => this.close());
+      }
     } catch (error) {
       this.close();
       throw error;
@@ -319,8 +320,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   async #closeOrWaitBeforeRetry(error: unknown): Promise<void> {
-    if (!QuorateError.is(error))
+    if (!QuorateError.is(error)) {
       return this.#closeWith(new QuorateError('INTERNAL', String(error), { cause: error }));
+    }
     if (error.code === 'COMPACTED') return;
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
     if (!isTransient(error) || this.#entries === null) return this.#closeWith(error);

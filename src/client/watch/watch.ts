@@ -191,8 +191,9 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
             (event) => !isInAnyRange(event.type === 'delete' ? event.key : event.record.key, plan.hidden),
           )
           .map((event) => this.#toWatchEvent(event));
-        if (events.length > 0)
+        if (events.length > 0) {
           return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
+        }
         // The node does not take this watch for idle, and so reports no progress itself.
         this.#stream?.consumed(bytes);
         return this.#enqueue({ type: 'progress', watch: news.watch, revision }, plan);

@@ -90,8 +90,9 @@ export class ClusterTracker {
   /** Records a status from the node that served the page, and thereby learns that node's ID. */
   recordHomeStatus(report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     this.#home = report.id;
-    if (this.#followed.clusterId === null || compareLineage(this.#followed, report) === 'unrelated')
+    if (this.#followed.clusterId === null || compareLineage(this.#followed, report) === 'unrelated') {
       this.#followed = report;
+    }
     this.#failure = null;
     this.recordStatus(report.id, report, now, requestTime);
   }
@@ -110,8 +111,9 @@ export class ClusterTracker {
 
   recordStatus(id: string, report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     if (compareLineage(this.#followed, report) === 'recoveredCluster') this.#follow(report);
-    if (this.isOtherCluster(report))
+    if (this.isOtherCluster(report)) {
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
+    }
     // Another member may have taken over the address of a stopped one.
     if (report.id !== id) return this.recordFailure(id, 'unreachable', now);
     const received = { report, now, requestTime };
@@ -119,7 +121,9 @@ export class ClusterTracker {
     if (report.term > this.report.term && this.responding.includes(id)) {
       this.#held ??= { since: now, statuses: new Map() };
       this.#held.statuses.set(id, received);
-    } else this.#show(id, received);
+    } else {
+      this.#show(id, received);
+    }
     if (!this.#isTransferInProgress(now)) this.#showHeld();
   }
 
@@ -131,8 +135,9 @@ export class ClusterTracker {
     if (this.#held === null || now - this.#held.since >= LEADER_CHANGE_GRACE_MS) return false;
     const { leader } = this.report;
     const reports = [...this.#held.statuses.values()].map(({ report }) => report);
-    if (leader === null || !reports.every((each) => each.id === leader || isConnectedTo(each, leader)))
+    if (leader === null || !reports.every((each) => each.id === leader || isConnectedTo(each, leader))) {
       return false;
+    }
     return reports.filter((each) => each.leader !== null).length < this.responding.length;
   }
 
@@ -232,9 +237,11 @@ export class ClusterTracker {
     const contact = this.#polls.get(id);
     // A page that is opened during a partition finds the other side only at its last known address.
     const address = this.#usesLastAddresses ? lastClient : client;
-    if (contact === undefined)
+    if (contact === undefined) {
       this.#polls.set(id, { address, report: null, failure: null, misses: 0, since: now });
-    else if (client !== '') contact.address = client;
+    } else if (client !== '') {
+      contact.address = client;
+    }
   }
 
   #buildMemberView(

@@ -20,9 +20,14 @@ export function mergeEvents(events: readonly NodeEvent[]): readonly ClusterEvent
     const subject = groupingKeyOf(event);
     const same = groups.findLast((each) => each.subject === subject);
     // A term has one election, however late a node learns of it.
-    if (same !== undefined && (kindOf(event) === 'leader' || event.at - same.first.at < SAME_EVENT_WINDOW_MS))
+    if (
+      same !== undefined &&
+      (kindOf(event) === 'leader' || event.at - same.first.at < SAME_EVENT_WINDOW_MS)
+    ) {
       same.reports.push(event);
-    else groups.push({ subject, first: event, reports: [event] });
+    } else {
+      groups.push({ subject, first: event, reports: [event] });
+    }
   }
   return groups
     .map(({ first, reports }) => ({

@@ -57,8 +57,9 @@ export class HealthMonitor {
   ): Promise<PollResult<Name>> {
     if (id === null) return await this.#nodes.poll(ORIGIN_NODE, name, params);
     const address = this.cluster.addresses.get(id);
-    if (address !== undefined && this.cluster.failure !== null)
+    if (address !== undefined && this.cluster.failure !== null) {
       return await this.#nodes.poll(address, name, params);
+    }
     const relayed = this.#nodes.poll(ORIGIN_NODE, name, { ...params, node: id });
     if (address === undefined) return await relayed;
     const waited = sleep(globalTimers, RELAY_WAIT_MS).then(() => null);

@@ -80,9 +80,11 @@ function headlineOf(health: ClusterHealth, voters: string): string {
   if (found('disk-full')) return 'Writes rejected: low disk space (reads available)';
   if (size === 1) return 'Single node: no fault tolerance';
   // Without fault tolerance, any available voter beyond the quorum is not replicating, so it is not counted.
-  if (failureTolerance === 0)
+  if (failureTolerance === 0) {
     return `${size === needed ? 'No fault tolerance' : 'Degraded'}: ${needed} of ${size} ${voters} available`;
-  if (toneOf(health) === 'good')
+  }
+  if (toneOf(health) === 'good') {
     return `Healthy: tolerates ${failureTolerance === 1 ? 'one failure' : `${failureTolerance} failures`}`;
+  }
   return `Available: tolerates ${failureTolerance === 1 ? 'one more failure' : `${failureTolerance} more failures`}`;
 }

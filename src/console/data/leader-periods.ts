@@ -53,9 +53,11 @@ export function toLeaderPeriods(
   }
   if (present !== null) {
     const period = byTerm.get(present.term);
-    if (period === undefined)
+    if (period === undefined) {
       byTerm.set(present.term, { ...present, lostAt: new Map(), transferredAt: null });
-    else period.from = Math.min(period.from, present.from);
+    } else {
+      period.from = Math.min(period.from, present.from);
+    }
   }
   const inOrder = [...byTerm].toSorted(([a], [b]) => a - b);
   return inOrder.map(([term, reign], index) => {

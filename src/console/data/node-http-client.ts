@@ -56,8 +56,9 @@ export class NodeHttpClient {
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       if (requestFailureKind(error) === 'late') return { failure: 'late' };
-      if (requestFailureKind(error) === 'unreachable')
+      if (requestFailureKind(error) === 'unreachable') {
         return { failure: (await isReachable(node)) ? 'rejecting' : 'unreachable' };
+      }
       // The response of a proxy shows neither that the node runs, nor that it rejects the login.
       if (isProxyError(error)) return { failure: 'unreachable' };
       if (error.code === 'UNAUTHENTICATED' && node === ORIGIN_NODE) this.#onRejected();

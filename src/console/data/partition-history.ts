@@ -61,7 +61,9 @@ export class PartitionHistory {
       if (last !== undefined && from <= last.to) {
         last.to = Math.max(last.to, to);
         last.pairs.push([node, peer]);
-      } else periods.push({ from, to, pairs: [[node, peer]] });
+      } else {
+        periods.push({ from, to, pairs: [[node, peer]] });
+      }
     }
     return periods;
   }

@@ -38,12 +38,13 @@ export function HealthPage(): VNode {
     leader === null || leaderUptimeMs === null ? null : { leader, term, from: now - leaderUptimeMs };
   const periods = toLeaderPeriods(history.events, present);
   const timeline = buildTimeline(history, periods, now);
-  if (cluster.needsToken)
+  if (cluster.needsToken) {
     return (
       <p class="empty">
         {summary.headline}. Go to <a href={linkTo('keys')}>your keys</a>.
       </p>
     );
+  }
   return (
     <>
       <SummaryView
@@ -169,8 +170,9 @@ function BackupButton(): VNode {
   const act = async (): Promise<string> => {
     const options = { node: health.addressForActions(), timeoutMs: BACKUP_WAIT_MS };
     const pieces: Blob[] = [];
-    for await (const piece of nodes.admin.download('snapshot', {}, options))
+    for await (const piece of nodes.admin.download('snapshot', {}, options)) {
       pieces.push(new Blob([piece.slice()]));
+    }
     const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
     const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
     downloadValue(backup, name);

@@ -85,15 +85,17 @@ export function KeyDetails({ name, params }: Props): VNode {
       <LoadingBoundary live={live}>
         {({ entry }) => {
           if (tab === 'history') return <History name={name} params={params} current={entry} />;
-          if (tab === 'edit' && permissions.mayWrite(name))
+          if (tab === 'edit' && permissions.mayWrite(name)) {
             return <KeyEditor name={name} entry={entry} list={list} />;
-          if (entry !== undefined)
+          }
+          if (entry !== undefined) {
             return (
               <>
                 <Facts entry={entry} />
                 <ValueView bytes={entry.valueBytes} />
               </>
             );
+          }
           return (
             <p class="empty">
               This key does not exist. See its <a href={link('history')}>history</a>, or{' '}

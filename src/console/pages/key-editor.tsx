@@ -130,11 +130,12 @@ function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => 
 /** An edit keeps the key's lease, and its expiry unless the user gives a new one. */
 function optionsFor(base: Entry | undefined, ttl: string): PutOptions {
   const ttlMs = ttl === '' || ttl === '0' ? undefined : parseQuantity('duration', ttl);
-  if (Number.isNaN(ttlMs))
+  if (Number.isNaN(ttlMs)) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
       `invalid TTL "${ttl}": it must be a duration such as 30s or 7d`,
     );
+  }
   if (base === undefined) return { ifAbsent: true, ttlMs };
   const ifRevision = base.modRevision;
   if (base.lease !== 0n) return { ifRevision, keepLease: true };
@@ -148,12 +149,13 @@ function DraftField({
   readonly draft: ValueDraft;
   readonly setDraft: (draft: ValueDraft) => void;
 }): VNode {
-  if (draft.format === 'file')
+  if (draft.format === 'file') {
     return (
       <p class="notice">
         This value is too large to edit ({formatBytes(draft.bytes.length)}). Upload a file to replace it.
       </p>
     );
+  }
   const { format, text } = draft;
   return (
     <>

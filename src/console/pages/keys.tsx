@@ -122,11 +122,15 @@ function moveFocus(event: KeyboardEvent): void {
   const { currentTarget: tree, target, key } = event;
   if (!(tree instanceof HTMLElement && target instanceof HTMLElement) || event.altKey) return;
   const rows = [...tree.querySelectorAll<HTMLElement>('a, button')];
-  if (key === 'ArrowDown' || key === 'ArrowUp')
+  if (key === 'ArrowDown' || key === 'ArrowUp') {
     rows[rows.indexOf(target) + (key === 'ArrowUp' ? -1 : 1)]?.focus();
-  else if (key === 'ArrowRight' && target.ariaExpanded === 'false') target.click();
-  else if (key === 'ArrowLeft' && target.ariaExpanded === 'true') target.click();
-  else return;
+  } else if (key === 'ArrowRight' && target.ariaExpanded === 'false') {
+    target.click();
+  } else if (key === 'ArrowLeft' && target.ariaExpanded === 'true') {
+    target.click();
+  } else {
+    return;
+  }
   event.preventDefault();
 }
 

@@ -19,8 +19,9 @@ function describe(error: unknown): string {
   const message = error instanceof Error ? error.message : 'unknown error';
   if (!QuorateError.is(error)) return `Request failed: ${message}`;
   if (error.outcome === 'unknown') return `Outcome unknown: ${message}`;
-  if (error.code === 'CONFLICT')
+  if (error.code === 'CONFLICT') {
     return 'Write conflict: another client modified or created the key. Nothing was written.';
+  }
   if (error.code === 'PERMISSION_DENIED') return `Permission denied: ${message}`;
   return `Request failed: ${message}`;
 }
@@ -36,8 +37,9 @@ export function LoadingBoundary<T>({
   readonly subject?: ListingKind;
   readonly children: (value: T) => ComponentChildren;
 }): VNode {
-  if (subject !== undefined && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED')
+  if (subject !== undefined && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED') {
     return <ReadableParts subject={subject} />;
+  }
   return (
     <>
       <ErrorMessage error={live.error} />

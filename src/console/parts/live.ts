@@ -39,8 +39,9 @@ export function useLiveQuery<T>(
   useEffect(() => {
     const stop = new AbortController();
     const report = (live: LiveQueryResult<T>): void => {
-      if (!stop.signal.aborted)
+      if (!stop.signal.aborted) {
         setState((old) => ({ ...(old.id === id ? old : {}), error: undefined, ...live, id }));
+      }
     };
     void follow(db, { load, trigger, report }, stop.signal);
     return () => stop.abort();

@@ -82,14 +82,17 @@ export class LoginPermissions {
 function toPart({ start, end }: Permission): ReadableScope {
   const first = keyText(start);
   if (keyText(end) === `${first}\0`) return { label: first, link: linkTo('keys', { key: first }) };
-  if (compareKeys(end, prefixRange(start).end ?? end) !== 0)
+  if (compareKeys(end, prefixRange(start).end ?? end) !== 0) {
     return { label: `from ${first}${end.length === 0 ? '' : ` to ${keyText(end)} (exclusive)`}`, link: null };
+  }
   const owner = ownerOf(start);
-  if (owner?.kind === 'queue' && first.includes('#'))
+  if (owner?.kind === 'queue' && first.includes('#')) {
     return { label: owner.name, link: linkTo('queues', { queue: owner.name }) };
+  }
   // The permission to one lock does not cover the names that begin with its name, so only its keys can be listed.
-  if (owner === null || first.includes('#'))
+  if (owner === null || first.includes('#')) {
     return { label: owner?.name ?? `${first}*`, link: linkTo('keys', { prefix: first }) };
+  }
   const prefix = owner.name.slice(0, -1);
   return { label: owner.name, link: linkTo(owner.kind === 'queue' ? 'queues' : 'locks', { prefix }) };
 }

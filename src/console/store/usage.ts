@@ -40,8 +40,9 @@ export async function readUsage({ db, health }: ConsoleSession, signal: AbortSig
     principals.set(principal, row);
     return row;
   };
-  for (const client of clients)
+  for (const client of clients) {
     for (const figure of FIGURES) rowOf(client.principal)[figure] += client[figure];
+  }
   for (const { principal } of sessions.items) rowOf(principal).sessions += 1;
   for (const { principal, keyCount } of leases.items) {
     rowOf(principal).leases += 1;

@@ -174,8 +174,9 @@ export class ActiveWatch {
     if (endsBatch) this.#sendBatch();
     this.#batchedRevisions = null;
     const wasRequested = this.#resolveProgressWaiters() || endsBatch;
-    if (!wasRequested && this.#request.progress_notify && !this.startsAfter(revision))
+    if (!wasRequested && this.#request.progress_notify && !this.startsAfter(revision)) {
       void this.#stream.send(revision, { watch_id: this.id });
+    }
   }
 
   #sendCreateResponse(revision: number, response: PartialMessage<WatchResponse>): void {
@@ -195,10 +196,11 @@ export class ActiveWatch {
     this.#eventRevision = revision;
     if (!more) {
       this.#revision = revision;
-      if (!fitsBatch || this.#batchedRevisions === null)
+      if (!fitsBatch || this.#batchedRevisions === null) {
         return void this.#sendParts(this.#request.fragment ? 'fragments' : 'one response').then(() =>
           this.#recordConsumedBytes(bytes),
         );
+      }
       this.#batchedRevisions += 1;
     }
     // Events that are kept count as consumed immediately. Otherwise the flow-control window could fill up, and the node
@@ -257,8 +259,9 @@ export class ActiveWatch {
       code === GRPC.PERMISSION_DENIED ? `rpc error: code = PermissionDenied desc = ${text}` : text;
     const { compactRevision } = error.details;
     if (error.code === 'COMPACTED' && compactRevision !== undefined) {
-      if (this.#onCreated !== null)
+      if (this.#onCreated !== null) {
         this.#sendCreateResponse(this.#request.start_revision - 1, { watch_id: this.id, created: true });
+      }
       // As in etcd, this response has no revision and no reason.
       void this.#stream.send(0, { watch_id: this.id, canceled: true, compact_revision: compactRevision });
     } else if (this.#onCreated === null) {

@@ -49,8 +49,9 @@ export async function alarm(
   const cluster = call.node.cluster();
   const alarms = cluster.membersOutOfSpace.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
   if (action === UNKNOWN_VALUE) throw etcdError('invalidAlarm');
-  if (action === 'ACTIVATE')
+  if (action === 'ACTIVATE') {
     throw new EtcdError(GRPC.UNIMPLEMENTED, `etcdserver: a ${kind} alarm cannot be activated by a client`);
+  }
   if (action === 'DEACTIVATE' && alarms.length > 0) throw etcdError('noSpace');
   return { header: responseHeader(call, cluster), alarms: kind === 'CORRUPT' ? [] : alarms };
 }

@@ -119,8 +119,9 @@ async function readQueue(
 
 async function waitUntilDeleted(key: Bytes, from: number, call: CallContext): Promise<void> {
   try {
-    for await (const { type } of watchChanges({ start: key, end: null }, from, call))
+    for await (const { type } of watchChanges({ start: key, end: null }, from, call)) {
       if (type === 'delete') return;
+    }
   } catch (error) {
     // COMPACTED means that the watch may have missed the deletion. Return anyway: `waitUntilFirst` checks the queue
     // again.

@@ -121,8 +121,9 @@ class WatchMultiplexer implements WatchResponseStream {
   }
 
   async #handleRequest(request: WatchRequest, now: Promise<number> | null): Promise<void> {
-    if (request.create_request !== undefined && now !== null)
+    if (request.create_request !== undefined && now !== null) {
       await this.#createWatch(request.create_request, await now);
+    }
     if (request.cancel_request !== undefined) await this.#cancelWatch(request.cancel_request.watch_id);
     if (request.progress_request !== undefined) await this.#onProgressRequest();
   }
@@ -171,10 +172,12 @@ class WatchMultiplexer implements WatchResponseStream {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
     if (start < 0) return await this.#rejectCreateRequest(now, etcdError('compacted').message);
-    if (isReversedRange(key, end))
+    if (isReversedRange(key, end)) {
       return await this.#rejectCreateRequest(now, 'mvcc: watcher range is empty');
-    if (wantedId !== 0n && this.#open.has(watchMapKey(wantedId)))
+    }
+    if (wantedId !== 0n && this.#open.has(watchMapKey(wantedId))) {
       return await this.#rejectCreateRequest(now, 'mvcc: duplicate watch ID provided on the WatchStream');
+    }
     // Do not create the watch if the stream has closed meanwhile, because nothing would cancel it.
     if (this.#isClosed) return;
     const created = new ActiveWatch(wantedId === 0n ? this.#allocateId() : wantedId, request, this);

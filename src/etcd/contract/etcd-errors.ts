@@ -120,8 +120,9 @@ export function toEtcdError(error: unknown): EtcdError {
   if (!QuorateError.is(error)) return new EtcdError(GRPC.INTERNAL, messageOf(error));
   // If the write may have been applied, report a timeout, which to etcd clients means that the outcome is unknown. Any
   // other UNAVAILABLE error could make the client retry the write and apply it twice.
-  if (error.outcome === 'unknown' && error.code !== 'INTERNAL')
+  if (error.outcome === 'unknown' && error.code !== 'INTERNAL') {
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
+  }
   const known = ETCD_ERROR_BY_CODE[error.code];
   return known === undefined ? new EtcdError(GRPC.UNKNOWN, `etcdserver: ${error.message}`) : etcdError(known);
 }

@@ -86,8 +86,9 @@ class JsonSplitter {
     let start = 0;
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at] ?? 0;
-      if (this.length === 0 && at === start && isSpace(byte)) start += 1;
-      else if (this.#scanByte(byte, this.length + at - start)) {
+      if (this.length === 0 && at === start && isSpace(byte)) {
+        start += 1;
+      } else if (this.#scanByte(byte, this.length + at - start)) {
         this.#append(chunk.subarray(start, at + 1));
         start = at + 1;
         yield this.#takeMessage();

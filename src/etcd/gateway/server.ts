@@ -95,8 +95,9 @@ function toMalformedError({ message }: MalformedMessage, { kind }: EtcdMethod): 
 
 function sendError(response: ServerResponse, { code, message }: EtcdError, call: CallContext): void {
   const status = HTTP_STATUS[code] ?? 500;
-  if (!response.headersSent)
+  if (!response.headersSent) {
     return sendUnaryResponse(response, status, [encodeJson({ error: message, message, code })], call);
+  }
   const error = { grpc_code: code, http_code: status, message, http_status: STATUS_CODES[status] ?? '' };
   void writeStreamMessage(response, [ERROR_BEGINS, encodeJson(error), LINE_ENDS], call).then(() =>
     response.end(),

@@ -19,8 +19,9 @@ export function writeLengthPrefix(
   data: Uint8Array,
   messageBytes: number = data.length - LENGTH_PREFIX_BYTES,
 ): Uint8Array {
-  for (let at = 1; at < LENGTH_PREFIX_BYTES; at += 1)
+  for (let at = 1; at < LENGTH_PREFIX_BYTES; at += 1) {
     data[at] = messageBytes >>> (8 * (LENGTH_PREFIX_BYTES - 1 - at));
+  }
   return data;
 }
 

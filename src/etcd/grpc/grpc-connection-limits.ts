@@ -200,8 +200,10 @@ class StreamMeter implements CallMeter {
     await this.#connection.host.turn();
     if (this.#cancelCheck !== due) return;
     this.#cancelCheck = null;
-    if (this.#receivedBytes - bytesBefore >= MIN_RECEIVE_RATE.bytes)
+    if (this.#receivedBytes - bytesBefore >= MIN_RECEIVE_RATE.bytes) {
       this.onPartialMessage(this.#receivedBytes);
-    else abortCall(this.#stream, etcdError('timeout'));
+    } else {
+      abortCall(this.#stream, etcdError('timeout'));
+    }
   }
 }

@@ -69,8 +69,9 @@ export async function serveGrpc(
         const request = await readUnaryMessage(stream, maxRequestBytes, meter);
         const parts = await method.respond(PROTOBUF_FORMAT, request, call);
         const [data] = parts;
-        if (data !== undefined && parts.length === 1 && isBytes(data))
+        if (data !== undefined && parts.length === 1 && isBytes(data)) {
           return finishCall(stream, OK, { data, call });
+        }
         await writeMessage(stream, parts, call);
         return finishCall(stream, OK);
       }
@@ -85,8 +86,9 @@ export async function serveGrpc(
     }
   } catch (error) {
     const status = error instanceof MalformedMessage ? toMalformedError(error) : toEtcdError(error);
-    if (method?.kind === 'unary' && status.code === GRPC.UNAVAILABLE && !call.requiresLeader)
+    if (method?.kind === 'unary' && status.code === GRPC.UNAVAILABLE && !call.requiresLeader) {
       await sleep({ schedule }, RETRY_DELAY_MS);
+    }
     finishCall(stream, status instanceof NotAppliedError ? etcdError('retryOnNextNode') : status);
   }
 }

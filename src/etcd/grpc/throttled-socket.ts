@@ -226,7 +226,8 @@ export class ThrottledSocket extends Duplex {
 /** Returns true if one of the frames is GOAWAY with an error code. Node.js writes only whole frames. */
 function hasConnectionError(frames: Buffer): boolean {
   const codeAt = FRAME_HEADER_BYTES + 4;
-  for (let at = 0; at + codeAt + 4 <= frames.length; at += FRAME_HEADER_BYTES + frames.readUIntBE(at, 3))
+  for (let at = 0; at + codeAt + 4 <= frames.length; at += FRAME_HEADER_BYTES + frames.readUIntBE(at, 3)) {
     if (frames[at + 3] === GOAWAY_FRAME && frames.readUInt32BE(at + codeAt) !== 0) return true;
+  }
   return false;
 }

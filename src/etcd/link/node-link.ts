@@ -190,8 +190,9 @@ export class NodeLink extends LocalClient {
       for (const id of requestIdsOf(response)) {
         this.routeResponse(id, response);
         count += 1;
-        if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0)
+        if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0) {
           await this.#waitForDispatchTurn();
+        }
       }
     }
   }

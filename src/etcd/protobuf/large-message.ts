@@ -123,8 +123,9 @@ export async function stringifyIncrementally<T>(
       for (const run of splitIntoSteps(row, value)) {
         await pause();
         parts.push(encode('items' in run ? run.items : [], isFirst));
-        if ('long' in run)
+        if ('long' in run) {
           for (const part of await stringifyIncrementally(run.type, run.long, pause)) parts.push(part);
+        }
         isFirst = false;
       }
     }

@@ -105,8 +105,9 @@ export const bytes: FieldCodec<Uint8Array> = {
   read: (from) => from.bytes(),
   toJson: (value) => Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64'),
   fromJson: (json) => {
-    if (typeof json === 'string' && BASE64.test(json) && json.length % 4 === 0)
+    if (typeof json === 'string' && BASE64.test(json) && json.length % 4 === 0) {
       return Buffer.from(json, 'base64');
+    }
     throw new MalformedMessage(`expected base64, not ${JSON.stringify(json)}`);
   },
 };

@@ -39,8 +39,9 @@ export class AccessTable {
     this.#meter.charge(COST_US.accessChange + COST_US.accessByte * bytes.length);
     const changes = decodeChanges(bytes);
     if (changes === null) return { reason: 'malformed access rule changes', subject: '' };
-    if (ifRevision !== 0 && ifRevision !== revision)
+    if (ifRevision !== 0 && ifRevision !== revision) {
       return { reason: 'the access rules were modified concurrently', subject: '' };
+    }
     if (changes.length === 0) return null;
     const totals = new ItemTotals(this.#totals);
     const changed = applyChanges(rules, changes, totals.onItem);
@@ -54,14 +55,16 @@ export class AccessTable {
     );
     // A full table must not keep a stolen certificate valid.
     const maxBytes = MAX_ACCESS_BYTES * (changes.every(({ type }) => type === 'revokeCertificate') ? 2 : 1);
-    if (totals.bytes > Math.max(maxBytes, this.#totals.bytes))
+    if (totals.bytes > Math.max(maxBytes, this.#totals.bytes)) {
       return {
         reason: 'access rules exceed the size limit',
         subject: `the limit is ${MAX_ACCESS_BYTES} bytes`,
       };
+    }
     // The next check of permissions merges all grants of a changed role again (permissions.ts).
-    for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role)))
+    for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role))) {
       this.#meter.charge(COST_US.row * (changed.roles.get(role)?.size ?? 0));
+    }
     this.#set(next, totals);
     return null;
   }
@@ -72,8 +75,9 @@ export class AccessTable {
     if (isInitial) return [];
     return {
       *[Symbol.iterator]() {
-        for (const page of paginateRules(rules))
+        for (const page of paginateRules(rules)) {
           yield [{ type: 'access', revision, changes: encodeChanges(page) }];
+        }
       },
     };
   }
@@ -90,8 +94,9 @@ export class AccessTable {
   /** Replaces all rules and their revision. */
   replace({ rules, revision }: AccessState): void {
     this.#set(new AccessState(NO_RULES, revision), new ItemTotals(null));
-    for (const page of paginateRules(rules))
+    for (const page of paginateRules(rules)) {
       this.restore({ type: 'access', revision, changes: encodeChanges(page) });
+    }
   }
 
   #set(state: AccessState, totals: ItemTotals): void {

@@ -22,8 +22,9 @@ function* changesBetween(from: AccessRules, to: AccessRules): Iterable<AccessCha
 function* roleChanges(role: string, from: Role | undefined, to: Role): Iterable<AccessChange> {
   if (from === undefined) yield { type: 'addRole', role };
   for (const [target, grant] of from ?? []) if (!to.has(target)) yield { type: 'revoke', role, grant };
-  for (const [target, grant] of to)
+  for (const [target, grant] of to) {
     if (from?.get(target)?.permission !== grant.permission) yield { type: 'grant', role, grant };
+  }
 }
 
 function* userChanges(
@@ -33,8 +34,9 @@ function* userChanges(
 ): Iterable<AccessChange> {
   const before = new Set(from?.roles);
   const after = new Set(roles);
-  if (from?.passwordHash !== passwordHash)
+  if (from?.passwordHash !== passwordHash) {
     yield { type: from === undefined ? 'addUser' : 'setPassword', user, passwordHash };
+  }
   for (const role of before) if (!after.has(role)) yield { type: 'revokeRole', user, role };
   for (const role of after) if (!before.has(role)) yield { type: 'grantRole', user, role };
 }
@@ -47,10 +49,12 @@ function* tokenChanges(from: AccessRules['tokens'], to: AccessRules['tokens']): 
 function* removals(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
   for (const user of from.users.keys()) if (!to.users.has(user)) yield { type: 'deleteUser', user };
   // The role root has all permissions whether or not it was added, and deleting it would take it from its users.
-  for (const role of from.roles.keys())
+  for (const role of from.roles.keys()) {
     if (role !== ROOT && !to.roles.has(role)) yield { type: 'deleteRole', role };
-  for (const serial of to.revokedSerials)
+  }
+  for (const serial of to.revokedSerials) {
     if (!from.revokedSerials.has(serial)) yield { type: 'revokeCertificate', serial };
+  }
 }
 
 /** Encoding this many changes takes about half a millisecond. */

@@ -43,8 +43,9 @@ export function applyChanges(
 /** Converts rules that `applyChanges` has not made, such as those of a file. */
 function draftOf(rules: AccessRules): Draft {
   const draft = new Draft(null, () => {});
-  for (const change of diffRules(NO_RULES, rules))
+  for (const change of diffRules(NO_RULES, rules)) {
     invariant(draft.apply(change) === null, 'access rules refer to an unknown user or role');
+  }
   return draft;
 }
 
@@ -88,8 +89,9 @@ class Draft implements AccessRules {
 
   /** With TLS, a root certificate always gets in. */
   isLockedOut(): boolean {
-    if (!this.isEnabled || this.usesTls || this.#mayAdminister(this.users.get(this.#administrator)))
+    if (!this.isEnabled || this.usesTls || this.#mayAdminister(this.users.get(this.#administrator))) {
       return false;
+    }
     for (const [name, user] of this.users) {
       this.#administrator = name;
       if (this.#mayAdminister(user)) return false;
@@ -140,8 +142,9 @@ class Draft implements AccessRules {
     const present = this.users.get(user);
     if (type === 'addUser' && present !== undefined) return rejected('user already exists', user);
     if (type === 'setPassword' && present === undefined) return rejected('no such user', user);
-    if (present !== undefined)
+    if (present !== undefined) {
       this.#onItem(-1, { type: 'addUser', user, passwordHash: present.passwordHash });
+    }
     this.users = this.users.with(user, { passwordHash, roles: present?.roles ?? [] });
     this.#onItem(1, { type: 'addUser', user, passwordHash });
     return null;
@@ -164,8 +167,9 @@ class Draft implements AccessRules {
     if (role !== ROOT && !this.roles.has(role)) return rejected('no such role', role);
     const { passwordHash, roles } = present;
     if (roles.includes(role)) return null;
-    if (roles.length === MAX_ROLES_PER_USER)
+    if (roles.length === MAX_ROLES_PER_USER) {
       return rejected('the user has too many roles', `the limit is ${MAX_ROLES_PER_USER}`);
+    }
     this.users = this.users.with(user, { passwordHash, roles: roles.concat(role) });
     this.#usersOfRole = withPair(this.#usersOfRole, role, user);
     this.#onItem(1, { type: 'grantRole', user, role });
@@ -248,8 +252,9 @@ class Draft implements AccessRules {
   #setEnabled({ isOn }: { readonly isOn: boolean }): ChangeRejection | null {
     const root = this.users.get(ROOT);
     if (isOn && root === undefined) return rejected('root user does not exist', '');
-    if (isOn && root?.roles.includes(ROOT) !== true)
+    if (isOn && root?.roles.includes(ROOT) !== true) {
       return rejected('root user does not have the root role', '');
+    }
     return this.#setFlag('isEnabled', { isOn }, { type: 'setEnabled', isOn: true });
   }
 

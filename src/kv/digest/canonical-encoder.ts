@@ -55,8 +55,9 @@ export class CanonicalEncoder {
   /** Encodes `value`, replacing the previous output. `bytes` is the expected encoded size, if known. */
   write(value: unknown, bytes = INITIAL_BUFFER_BYTES): void {
     this.#length = 0;
-    if (this.#view.byteLength > Math.max(MAX_RETAINED_BYTES, 2 * bytes) || this.#view.byteLength < bytes)
+    if (this.#view.byteLength > Math.max(MAX_RETAINED_BYTES, 2 * bytes) || this.#view.byteLength < bytes) {
       this.#setBuffer(new Uint8Array(bytes));
+    }
     this.#writeValue(value);
   }
 

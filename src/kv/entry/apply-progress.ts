@@ -153,8 +153,9 @@ export class ApplyProgress {
    */
   generateLeaseOrSessionId(isTaken: (id: bigint) => boolean): bigint {
     let id = this.#origin.idOffset + (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
-    while (isTaken(id))
+    while (isTaken(id)) {
       id = SPARE_IDS | BigInt.asUintN(62, (id + 2n * BigInt(this.#clusterTimeMs)) * MULTIPLIER + 1n);
+    }
     return id;
   }
 

@@ -45,8 +45,9 @@ export class EventLogTable {
     const place = before.findIndex((other) => other.atMs === atMs);
     const after =
       place < 0 ? [...before, record].slice(-MAX_EVENT_LOG_RECORDS[kind]) : before.with(place, record);
-    for (const each of [...before, ...after])
+    for (const each of [...before, ...after]) {
       this.#meter.charge(COST_US.row + COST_US.valueByte * each.details.length);
+    }
     before.forEach((each, position) => this.digest.subtract(hashEventLogRecord(position, each)));
     after.forEach((each, position) => this.digest.add(hashEventLogRecord(position, each)));
     this.#current = { ...this.#current, [kind]: after };

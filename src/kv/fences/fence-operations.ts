@@ -28,8 +28,9 @@ export function checkFence(state: FenceState, operation: WriteOperation): StepFa
   const { fence } = operation;
   if (fence === undefined && state.tables.fences.size === 0) return null;
   const waitQueue = fence === undefined ? null : keyToLatin1(fence.waitQueue);
-  if (fence !== undefined && !isTokenCurrent(state, fence))
+  if (fence !== undefined && !isTokenCurrent(state, fence)) {
     return fencedFailure(state, keyToLatin1(fence.waitQueue));
+  }
   for (const access of declaredKeyAccessesOf(operation)) {
     // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
     // one: the insertion order of the fences can differ between nodes.

@@ -113,8 +113,9 @@ export class FenceTable {
    * write's key, or the start of its range.
    */
   recordFencedWrite(text: string, waitQueue: string, atMs: number): void {
-    if (this.#lastFencedWrite !== null && atMs < this.#lastFencedWrite.atMs + FENCED_WRITE_INTERVAL_MS)
+    if (this.#lastFencedWrite !== null && atMs < this.#lastFencedWrite.atMs + FENCED_WRITE_INTERVAL_MS) {
       return;
+    }
     const over = [...this.#matchingFences(text)].find((row) => row.waitQueue === waitQueue);
     const row = over ?? [...this.#rows.values()].find((each) => each.waitQueue === waitQueue);
     if (row !== undefined) {

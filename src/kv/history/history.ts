@@ -132,8 +132,9 @@ export class KeyHistory {
       for (const text of some) {
         // Look the key up again: `freeCompactedEvents` may have removed it while this generator was paused.
         const event = this.deletionEventOf(text);
-        if (event !== 0 && this.events.revision(event) > this.#compactRevision) found.push(text);
-        else if (this.#orderedTombstones.has(text)) {
+        if (event !== 0 && this.events.revision(event) > this.#compactRevision) {
+          found.push(text);
+        } else if (this.#orderedTombstones.has(text)) {
           this.#orderedTombstones.remove(text);
           this.#skippedTombstones.insert(text);
         }

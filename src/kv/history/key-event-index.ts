@@ -69,8 +69,9 @@ export class KeyEventIndex implements HistoryEventListener {
   }
 
   #setFirstEventAfterSnapshot(previous: EventNumber, then: number): void {
-    if (previous >= this.#start && previous < this.#boundary)
+    if (previous >= this.#start && previous < this.#boundary) {
       this.#firstLaterEvent[previous - this.#start] = then;
+    }
   }
 
   /**

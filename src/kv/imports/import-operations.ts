@@ -49,12 +49,14 @@ export const IMPORT_HANDLERS: OperationHandlers<ImportState, ImportName> = {
 function* beginImport(state: ImportState, { id }: OperationOf<'importBegin'>): Steps<'importBegin'> {
   const { imports, leases } = state.tables;
   const { revision } = state;
-  if (imports.last?.id === id)
+  if (imports.last?.id === id) {
     return imports.isRunning
       ? { type: 'importBegin', revision }
       : rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
-  if (revision > (imports.last === null ? EMPTY_STORE_REVISION : EMPTY_IMPORT_REVISION))
+  }
+  if (revision > (imports.last === null ? EMPTY_STORE_REVISION : EMPTY_IMPORT_REVISION)) {
     return rejection(state, `the cluster is not empty: its revision is ${revision}`);
+  }
   if (!imports.isRunning && leases.size > 0) return rejection(state, 'the cluster has leases');
   imports.set({ phase: 'running', id, batchCount: 0, revision: EMPTY_STORE_REVISION });
   yield* discardData(state);
@@ -67,20 +69,23 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   const running = runningImport(state, batch.id);
   if (running === null) return rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
   if (batch.number <= running.batchCount) return response;
-  if (batch.number > running.batchCount + 1)
+  if (batch.number > running.batchCount + 1) {
     return rejection(state, `import batch ${running.batchCount + 1} is missing`);
+  }
   const added = new Set(batch.leases.map(({ id }) => id).filter((id) => leases.find(id) === null));
   const { maxRows } = leases.quotas;
-  if (leases.size + added.size > maxRows)
+  if (leases.size + added.size > maxRows) {
     return rejection(
       state,
       `the cluster can have at most ${maxRows} leases; raise the limit with quorate lease limit`,
     );
+  }
   const orphan = batch.records.find(
     ({ lease }) => lease !== NO_LEASE && !added.has(lease) && leases.find(lease) === null,
   );
-  if (orphan !== undefined)
+  if (orphan !== undefined) {
     return rejection(state, `a key refers to lease ${orphan.lease}, which was not imported`);
+  }
   let { revision } = running;
   for (const lease of batch.leases) {
     leases.import({ ...lease, deadlineMs: NO_DEADLINE_MS, isInherited: false, isShared: true });
@@ -109,21 +114,25 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
 function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>): Steps<'importFinish'> {
   const { imports, records, leases, access } = state.tables;
   const { id, revision, leaseCount, ifAccessRevision: ifRevision, accessChanges: changes } = finish;
-  if (imports.last?.id === id && imports.last.phase === 'finished')
+  if (imports.last?.id === id && imports.last.phase === 'finished') {
     return { type: 'importFinish', revision: state.revision };
+  }
   const running = runningImport(state, id);
   if (running === null) return rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
-  if (revision < running.revision)
+  if (revision < running.revision) {
     return rejection(state, `imported revision ${running.revision} exceeds the final revision ${revision}`);
-  if (leaseCount !== leases.size || keyToLatin1(finish.digest) !== records.digest.toHex())
+  }
+  if (leaseCount !== leases.size || keyToLatin1(finish.digest) !== records.digest.toHex()) {
     return rejection(state, 'imported keys or leases do not match the source');
+  }
   const rejected = access.change({ type: 'accessChange', ifRevision, changes });
-  if (rejected !== null)
+  if (rejected !== null) {
     return {
       type: 'failure',
       revision: state.revision,
       failure: { code: 'ACCESS_CHANGE_REJECTED', ...rejected },
     };
+  }
   for (const lease of leases.eachId()) {
     leases.renew(lease, state.clusterTimeMs + (leases.find(lease)?.ttlMs ?? 0));
     yield;

@@ -108,8 +108,9 @@ function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRe
   if ('code' in lease) return failureResponse(state, lease);
   // The permissions for a shared lease are those for its keys, so a lease without keys is open to everyone.
   // Require some write permission, or any user could revoke each new lease before it gets its first key.
-  if (state.principal !== lease.owner.principal && state.permissions?.check([{ permission: 'someWrite' }]))
+  if (state.principal !== lease.owner.principal && state.permissions?.check([{ permission: 'someWrite' }])) {
     return failureResponse(state, DENIED);
+  }
   const deleted = removeLease(state, lease);
   return { type: 'leaseRevoke', revision: state.revision, deleted };
 }
@@ -163,8 +164,9 @@ export function inspectLease(
   const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
   // Check the permission for all keys of the lease, not only for this page. Otherwise a client could discover
   // the name of a forbidden key by trying values of `after`.
-  if (!hasPermissionToAllKeys(client, 'read', lease))
+  if (!hasPermissionToAllKeys(client, 'read', lease)) {
     return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
+  }
   const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
   const texts = firstPage(lease.keys.keys({ start, end: null }, limits.maxPageRecords), limits.maxPageBytes);
   return { type: 'leaseInspect', lease: info, keys: texts.map(latin1ToBytes) };

@@ -26,8 +26,9 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
   const { records, leases } = state.tables;
   const untilUs = meter.workUs + MAX_ESTIMATE_US;
   const ofTarget = (target: KeyRange): number => {
-    if (target.end !== null)
+    if (target.end !== null) {
       return meter.workUs < untilUs && records.order.isSorted ? records.count(toLatin1Range(target)) : max;
+    }
     const row = records.find(keyToLatin1(target.start));
     return row === undefined ? 0 : Math.floor(records.valueBytes(row) / READ_BYTES_PER_KEY);
   };
@@ -39,10 +40,11 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
       return compared + Math.max(sumBy(step.do, ofStep), sumBy(step.otherwise, ofStep));
     }
     if (step.type === 'delete' && step.target.end !== null) return ofTarget(step.target);
-    if (isWrite(step) || step.type === 'get')
+    if (isWrite(step) || step.type === 'get') {
       return sumBy(touchedKeysOf(step), (touch) =>
         touch.does === 'read' ? ofTarget(touchedRangeOf(touch)) : 0,
       );
+    }
     if (step.type === 'queueTake') {
       const jobs = step.ends.length + Math.min(step.maxJobs, MAX_JOBS_PER_TAKE);
       const payloadKeys = Math.ceil(state.largestTakeBytes / PAYLOAD_BYTES_PER_KEY);

@@ -129,8 +129,9 @@ export function* executeEntryRequests(
 
 /** Whether the operation may need the order of keys. A wrong guess costs time, but changes no result. */
 function mayReadRange({ tables }: KvState, operation: Operation): boolean {
-  if (tables.fences.size > 0 || operation.type in IMPORT_HANDLERS || operation.type in QUEUE_HANDLERS)
+  if (tables.fences.size > 0 || operation.type in IMPORT_HANDLERS || operation.type in QUEUE_HANDLERS) {
     return true;
+  }
   return touchedKeysOf(operation).some(
     (keys) => ('isPrefix' in keys && keys.isPrefix) || (keys.end ?? null) !== null,
   );
@@ -172,8 +173,9 @@ function callOperationHandler<N extends OpName>(
 }
 
 function executeOperation(state: KvState, operation: Operation): Resumable<OperationResponse> {
-  if (state.tables.imports.isRunning && usesKeysOrLeases(operation))
+  if (state.tables.imports.isRunning && usesKeysOrLeases(operation)) {
     return failureResponse(state, { code: 'IMPORTING' });
+  }
   if (isWrite(operation)) return checkFenceAndWrite(state, withSequentialSuffix(state, operation));
   return callOperationHandler(state, operation.type, operation);
 }
@@ -372,10 +374,12 @@ function executeIncrement(
  */
 function executeCompact(state: KvState, { revision }: CompactOperation): HandlerResult<'compact'> {
   const { history } = state.tables;
-  if (revision > state.revision + 1)
+  if (revision > state.revision + 1) {
     return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });
-  if (revision <= history.compactRevision)
+  }
+  if (revision <= history.compactRevision) {
     return failureResponse(state, { code: 'COMPACTED', compactRevision: history.compactRevision });
+  }
   history.compact(revision);
   state.times.forgetBelow(revision);
   return { type: 'compact', revision: state.revision, compactRevision: revision };

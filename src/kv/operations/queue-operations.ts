@@ -213,8 +213,9 @@ function* repeatTake(
   for (const id of ids) {
     if (state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
     const claim = queue.find('running', id);
-    if (claim === undefined || records.lease(claim) !== lease.id || records.createRevision(claim) !== token)
+    if (claim === undefined || records.lease(claim) !== lease.id || records.createRevision(claim) !== token) {
       continue;
+    }
     const item = queue.find('item', id);
     if (item !== undefined && !batch.add(id, item, encodeState(queue.job('running', id)))) break;
   }

@@ -113,8 +113,9 @@ export class StoredQueue {
   /** Puts a key unless it exists or has just been deleted, because a revision may change each key only once. */
   create(dir: QueueDirectory, id: string, value: Bytes, lifetime: KeyLifetime): void {
     const text = this.key(dir, id);
-    if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent)
+    if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent) {
       this.put(dir, id, value, lifetime);
+    }
   }
 
   remove(dir: QueueDirectory, id: string): void {
@@ -160,9 +161,11 @@ export class StoredQueue {
   /** Releases the ID, unless its job still exists. */
   endDedupWindow(dedupId: string): void {
     const id = this.text('dedup', dedupId);
-    if (this.hasJob(id) && this.find('dedupId', id) !== undefined)
+    if (this.hasJob(id) && this.find('dedupId', id) !== undefined) {
       this.put('dedup', dedupId, latin1ToBytes(id), NO_EXPIRY);
-    else this.remove('dedup', dedupId);
+    } else {
+      this.remove('dedup', dedupId);
+    }
   }
 
   /** Removes the payload, and releases the `dedupId` if its `dedupMs` has passed. The caller removes the state. */
@@ -185,8 +188,9 @@ export class StoredQueue {
     for (const [at, id] of idle.entries()) {
       if (at > 0) yield;
       this.remove('idle', id);
-      if (this.#records.expiring.wokenWeight < MAX_WAKEUP_WEIGHT)
+      if (this.#records.expiring.wokenWeight < MAX_WAKEUP_WEIGHT) {
         this.create('woken', id, NO_VALUE, { lease: NO_LEASE, deadlineMs });
+      }
     }
   }
 }

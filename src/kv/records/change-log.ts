@@ -90,15 +90,17 @@ export class ChangeLog {
     this.#unfinished.finish();
     const { events } = this.#history;
     let most = from;
-    for (let examined = 0; examined < maxExamined && most < events.next; most += 1)
+    for (let examined = 0; examined < maxExamined && most < events.next; most += 1) {
       examined += this.weightOf(most);
+    }
     const isAll = most >= events.next;
     const begin = isAll ? events.next : events.firstEventAfterRevision(events.revision(most) - 1);
     const isMidRevision = !isAll && begin <= from;
     const next = isMidRevision ? most : begin;
     const positions: ChangePosition[] = [];
-    for (let position = from; position < next; position += 1)
+    for (let position = from; position < next; position += 1) {
       if (isWanted(events.keyTextOf(position))) positions.push(position);
+    }
     return { positions, next, isMidRevision };
   }
 

@@ -20,8 +20,9 @@ export function evaluateCompare(
   compare: Compare,
 ): boolean | Generator<unknown, boolean> {
   const { target, operator, operand } = compare;
-  if (operand.type === 'count')
+  if (operand.type === 'count') {
     return satisfiesOperator(operator, countKeys(records, target) - operand.number);
+  }
   const ofFields = { target, operator, operand };
   return target.end === null
     ? evaluateForKey(records, keyToLatin1(target.start), ofFields)

@@ -28,8 +28,9 @@ function* revisionsOf(
   const newest = maxRevision === 0 ? revision : maxRevision;
   let event = records.lastEventBefore(events.firstEventAfterRevision(newest), text);
   // Events below the compact revision are skipped even if this node has not freed them, so that all nodes return the same result.
-  for (; event >= events.front && events.revision(event) >= compactRevision; event = events.previous(event))
+  for (; event >= events.front && events.revision(event) >= compactRevision; event = events.previous(event)) {
     yield events.revision(event);
+  }
   const oldest = Math.min(compactRevision, revision);
   const kept = records.readBeforeEvent(events.firstEventAfterRevision(oldest), text, key, 'nothing');
   if (kept !== null && kept.modRevision < compactRevision && kept.modRevision <= newest) yield oldest;

@@ -369,8 +369,9 @@ export class RecordTable {
     }
     const lease = row === undefined ? NO_LEASE : this.#rows.lease(row);
     const deadlineMs = row === undefined ? undefined : this.#rows.deadlineMs(row);
-    if (row === undefined) this.#history.takeTombstone(text);
-    else {
+    if (row === undefined) {
+      this.#history.takeTombstone(text);
+    } else {
       this.digest.subtract(this.#rows.hash(row));
       this.#bytes -= text.length + this.#rows.valueBytes(row);
       this.#rows.releaseValue(row);

@@ -96,8 +96,9 @@ export class SessionDigest {
   }
 
   #hashDirty(): void {
-    for (const session of this.#sessions)
+    for (const session of this.#sessions) {
       if (session.isDirty) this.#replaceItemHash(session, this.#hasher.hash(session));
+    }
     this.#sessions = [];
     for (const response of this.#responses) {
       if (!response.isDirty) continue;

@@ -121,8 +121,9 @@ function closeSession(state: SessionTableState, idOrNumber: bigint): HandlerResu
   const session = numbered?.owner.principal === principal ? numbered : findOwnSession(state, idOrNumber);
   if (!('code' in session)) return { type: 'sessionClose', revision, closed: sessions.close(session.id) };
   if (permissions !== null) return { type: 'sessionClose', revision, closed: false };
-  if (numbered !== null)
+  if (numbered !== null) {
     return failureResponse(state, { code: 'SESSION_NOT_OWNED', owner: numbered.owner.principal });
+  }
   if (session.code === 'SESSION_NOT_OWNED') return failureResponse(state, session);
   return { type: 'sessionClose', revision, closed: false };
 }

@@ -94,8 +94,9 @@ export class DeadlineHeap {
     for (;;) {
       let childAt = 2 * at + 1;
       if (childAt >= length) break;
-      if (childAt + 1 < length && hasEarlierDeadline(this.#entryAt(childAt + 1), this.#entryAt(childAt)))
+      if (childAt + 1 < length && hasEarlierDeadline(this.#entryAt(childAt + 1), this.#entryAt(childAt))) {
         childAt += 1;
+      }
       const child = this.#entryAt(childAt);
       if (!hasEarlierDeadline(child, entry)) break;
       this.#heap[at] = child;

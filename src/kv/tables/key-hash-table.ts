@@ -99,8 +99,9 @@ class HashShard {
     invariant(this.#cells[at + 1] !== FREE, 'cannot delete key: not found in the hash table');
     this.#freeSlot(at);
     this.#count -= 1;
-    if (this.#slotCount > MIN_SLOTS && this.#count < this.#slotCount * MIN_LOAD_FACTOR)
+    if (this.#slotCount > MIN_SLOTS && this.#count < this.#slotCount * MIN_LOAD_FACTOR) {
       this.#resize(this.#slotCount / 2);
+    }
   }
 
   get #slotCount(): number {

@@ -19,8 +19,9 @@ interface KeyGroup {
 export function* sortKeys(keys: string[], meter: WorkMeter, emit: (key: string) => void): Generator<void> {
   const groups: KeyGroup[] = [{ keys, sharedBytes: 0 }];
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
-    if (group.keys.length > MAX_COMPARED_KEYS) groups.push(...(yield* split(group, meter)).toReversed());
-    else {
+    if (group.keys.length > MAX_COMPARED_KEYS) {
+      groups.push(...(yield* split(group, meter)).toReversed());
+    } else {
       for (const key of group.keys.toSorted()) {
         meter.charge(COST_US.element + COST_US.keyByte * key.length);
         emit(key);
@@ -42,8 +43,9 @@ function* split({ keys, sharedBytes }: KeyGroup, meter: WorkMeter): Generator<vo
   }
   const buckets: string[][] = [];
   for (let from = 0; from < keys.length; from += STEP_KEYS) {
-    for (const key of keys.slice(from, from + STEP_KEYS))
+    for (const key of keys.slice(from, from + STEP_KEYS)) {
       (buckets[at < key.length ? key.charCodeAt(at) + 1 : 0] ??= []).push(key);
+    }
     meter.charge(STEP_KEYS * 4 * COST_US.element);
     yield;
   }

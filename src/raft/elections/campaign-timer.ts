@@ -87,8 +87,9 @@ export function scheduleEarlyCampaign(
 
 /** Postpones an early campaign, if one is scheduled, so that it does not disturb the campaign of another node. */
 export function postponeEarlyCampaign(core: RaftState, now: Millis): void {
-  if ('timeout' in core.campaign)
+  if ('timeout' in core.campaign) {
     scheduleEarlyCampaign(core, core.campaign.reason, EARLY_CAMPAIGN_HEARTBEATS, now);
+  }
 }
 
 export function cancelEarlyCampaign(core: RaftState): void {

@@ -94,8 +94,9 @@ function isMoreUpToDate(left: LogPosition, right: LogPosition): boolean {
  */
 export function onPullResponse(core: RaftState, message: PullResponse, now: Millis): void {
   const catchUp = core.role.kind === 'preCandidate' ? core.role.catchUp : null;
-  if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after))
+  if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after)) {
     return;
+  }
   const { prevLog, entries } = message;
   const isCompacted = entries.length === 0 && prevLog.index === 0;
   if (isCompacted) return pullFromAnotherVoter(core, message.from);

@@ -17,9 +17,11 @@ export function recordLeaderContact(core: RaftState, leader: MemberId, now: Mill
   const follower =
     core.role.kind === 'follower' ? core.role : becomeFollower(core, core.currentTerm, leader, now);
   core.leader = leader;
-  if (core.leaderContactTerm === core.currentTerm)
+  if (core.leaderContactTerm === core.currentTerm) {
     core.heartbeatGaps.recordGap(now - core.leaderContactAt, now);
-  else core.leaderSentAt = -Infinity;
+  } else {
+    core.leaderSentAt = -Infinity;
+  }
   core.leaderContactAt = now;
   core.leaderContactTerm = core.currentTerm;
   core.overdueCandidacy = null;

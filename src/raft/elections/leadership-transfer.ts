@@ -116,8 +116,9 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
  */
 export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now: Millis): void {
   if (isRemovalCommitted(core)) return transferOrStepDown(core, leader, now, 'removed from the cluster');
-  if (now >= leaderStallDeadline(core, leader, now))
+  if (now >= leaderStallDeadline(core, leader, now)) {
     return transferOrStepDown(core, leader, now, 'disk writes or commits are stalled');
+  }
   leader.isSteppingDown = false;
   if (core.diskLatency.remainsDegraded) transferToFasterNode(core, leader, now);
 }

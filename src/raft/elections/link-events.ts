@@ -29,8 +29,9 @@ export function onLinkChange(core: RaftState, peer: MemberId, up: boolean, now: 
   }
   if (core.linksDown.has(peer)) return;
   core.linksDown.add(peer);
-  if (core.role.kind === 'follower' && core.leader === peer)
+  if (core.role.kind === 'follower' && core.leader === peer) {
     scheduleEarlyCampaign(core, 'disconnected', 0, now);
+  }
 }
 
 /**

@@ -46,8 +46,9 @@ export function becomeFollower(core: RaftState, term: Term, leader: MemberId | n
   // Record that the new term comes from this leader's transfer. The target's vote request would say so too,
   // but a response with the new term can arrive before it.
   const hasSentTimeoutNow = (core.transfer?.timeoutNowSentAt ?? -Infinity) > -Infinity;
-  if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.currentTerm + 1)
+  if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.currentTerm + 1) {
     core.transferTerm = term;
+  }
   if (term > core.currentTerm) {
     core.votedFor = null;
     core.overdueCandidacy = null;
@@ -181,7 +182,8 @@ function createPeerProgress(core: RaftState, nextIndex: number, now: Millis): Ma
  * commits or overwrites them.
  */
 function onLeadershipLost(core: RaftState, leader: Leader, now: Millis): void {
-  for (const ref of leader.reads.takeAll())
+  for (const ref of leader.reads.takeAll()) {
     core.results.push({ type: 'unreadable', ref, leader: core.leader });
+  }
   restartElectionTimer(core, now);
 }

@@ -21,8 +21,9 @@ export function checkCheapStateInvariants(core: RaftState): void {
     'leader ID must equal the local ID if and only if the role is leader',
   );
   if (core.role.kind === 'leader') checkLeaderInvariants(core, core.role);
-  if (core.role.kind === 'candidate')
+  if (core.role.kind === 'candidate') {
     invariant(core.votedFor === core.id, 'a candidate must have voted for itself');
+  }
 }
 
 function checkLeaderInvariants(core: RaftState, leader: Leader): void {

@@ -48,8 +48,9 @@ export function mayReconfigure({ role, transfer, commitIndex, log }: RaftState):
 export function advanceMembershipChange(core: RaftState, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
   if (core.commitIndex < membershipIndex) return;
-  if (membership.outgoing.length > 0)
+  if (membership.outgoing.length > 0) {
     return appendMembership(core, leader, { ...membership, outgoing: [] }, now);
+  }
   const members = new Set(membersOf(membership));
   for (const id of leader.peers.keys()) if (!members.has(id)) leader.peers.delete(id);
 }
@@ -65,8 +66,9 @@ function appendMembership(core: RaftState, leader: Leader, membership: Membershi
   core.log.append({ kind: 'membership', index, term: core.currentTerm, membership });
   leader.uncommitted.add(index, 0, now);
   for (const id of membersOf(membership)) {
-    if (id !== core.id && !leader.peers.has(id))
+    if (id !== core.id && !leader.peers.has(id)) {
       leader.peers.set(id, new Progress(id, index, core.options, now));
+    }
   }
 }
 

@@ -46,8 +46,9 @@ export function knownClusterTimeMs({ clusterTime, log }: ClusterTimeState): Mill
 export function recordClusterTime(core: ClusterTimeState, term: Term, ms: Millis): void {
   if (ms === 0 || !canContinueFrom(core.log, term)) return;
   const knownMs = knownClusterTimeMs(core);
-  if (ms > knownMs || (ms === knownMs && term > (core.clusterTime?.term ?? 0)))
+  if (ms > knownMs || (ms === knownMs && term > (core.clusterTime?.term ?? 0))) {
     core.clusterTime = { term, ms };
+  }
 }
 
 /**

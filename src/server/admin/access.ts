@@ -38,8 +38,9 @@ export async function changeAccess(
 ): Promise<number> {
   const operation = { type: 'accessChange', ifRevision, changes: encodeChanges(changes) } as const;
   const { response } = await client.write({ operation, timeoutMs });
-  if (response.type !== 'accessChange')
+  if (response.type !== 'accessChange') {
     throw new Error(`unexpected response to an access change: ${response.type}`);
+  }
   return response.accessRevision;
 }
 

@@ -59,8 +59,9 @@ export function requirePermission(
   { admin, caller }: Pick<AdminRequest, 'admin' | 'caller'>,
 ): void {
   const { permission } = route;
-  if (permission === 'none' || permission === 'any' || permission === 'read' || permission === 'write')
+  if (permission === 'none' || permission === 'any' || permission === 'read' || permission === 'write') {
     return;
+  }
   admin.require(caller, { permission }, operationOf(route, query));
 }
 
@@ -86,8 +87,9 @@ export async function reportToPeer(
   { name, query }: RouteCall,
   caller: AdminCaller,
 ): Promise<string> {
-  if (!hasHandler(name) || !isRelayable(ROUTES[name]))
+  if (!hasHandler(name) || !isRelayable(ROUTES[name])) {
     throw invalidArgumentError(`the request "${name}" cannot be relayed`);
+  }
   await admin.node.waitForLongStep(caller.principal);
   admin.require(caller, { permission: 'observe' }, name);
   const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(query));

@@ -78,8 +78,9 @@ export class Drills {
     const details = this.#drillDetails(request);
     const atMs = faults.wallNow();
     const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
-    if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS)))
+    if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS))) {
       throw drillRejectedError('another drill was started concurrently');
+    }
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
     this.#requireAllowed();
@@ -162,22 +163,25 @@ export function checkDrillPreconditions(
   maxSilentMs: Millis,
 ): string | null {
   const { id, role, leader, members, commitIndex, lowDiskMembers, duplicateIds } = status;
-  if (role !== 'leader')
+  if (role !== 'leader') {
     return `${id} is not the leader; ${leader === null ? 'there is no leader' : `the leader is ${leader}`}`;
+  }
   const voters = members.filter((each) => each.role === 'voter').length;
   if (voters < MIN_VOTERS) return `a ${voters}-voter cluster cannot tolerate a failure`;
   const responsive = new Set(
     followers.filter(({ contactAt }) => now - contactAt <= maxSilentMs).map((each) => nodeNameOf(each.id)),
   );
   const silent = members.filter((each) => each.id !== id && !(each.linked && responsive.has(each.id)));
-  if (silent.length > 0)
+  if (silent.length > 0) {
     return `not all nodes are up: ${id} is not connected to ${silent.map((member) => member.id).join(', ')}`;
+  }
   const behind = followers.filter(
     ({ state, matchIndex, health }) =>
       state !== 'replicate' || !health.isCaughtUp || matchIndex < commitIndex - MAX_ENTRIES_BEHIND,
   );
-  if (behind.length > 0)
+  if (behind.length > 0) {
     return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;
+  }
   if (lowDiskMembers.length > 0) return `low disk space: ${lowDiskMembers.join(', ')}`;
   return duplicateIds.length > 0 ? `two processes are running as ${duplicateIds.join(', ')}` : null;
 }

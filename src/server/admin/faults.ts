@@ -15,8 +15,9 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
   const faults: FaultInjector = {
     inject: (fault, forMs) => {
       log.warn({ fault, forMs }, 'drill started');
-      if (fault === 'leader-isolate')
+      if (fault === 'leader-isolate') {
         return gate.closeFor(forMs, () => log.warn({ fault }, 'drill finished'));
+      }
       blockEventLoop(forMs);
       log.warn({ fault }, 'drill finished');
     },

@@ -39,8 +39,9 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
   async transfer({ to = null }, { admin }) {
     const { id: previous, members } = admin.status();
     const ids = members.map(({ id }) => id);
-    if (to !== null && !ids.includes(to))
+    if (to !== null && !ids.includes(to)) {
       throw invalidArgumentError(`unknown node "${to}"; the nodes are ${ids.join(', ')}`);
+    }
     const outcome = await admin.transfer(to);
     if (!outcome.ok) throw new QuorateError(outcome.code, outcome.reason);
     const { leader, term, leaderlessMs } = outcome;
@@ -57,8 +58,9 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
 
   async compact({ revision, timeoutMs }, { client }) {
     const { response } = await client.write({ operation: { type: 'compact', revision }, timeoutMs });
-    if (response.type !== 'compact')
+    if (response.type !== 'compact') {
       throw new QuorateError('INTERNAL', `unexpected response to a compaction: ${response.type}`);
+    }
     return { compactRevision: response.compactRevision, revision: response.revision };
   },
 
@@ -77,19 +79,21 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
     const record = { operation: 'init', target: admin.status().cluster };
     try {
       // Tokens travel through browsers and proxies.
-      if (caller.credential?.startsWith('token:') === true)
+      if (caller.credential?.startsWith('token:') === true) {
         throw new QuorateError(
           'PERMISSION_DENIED',
           "init requires the root user's certificate; an access token is not sufficient",
         );
+      }
       const rules = await body(MAX_ACCESS_BYTES);
       const access = rules.length === 0 ? undefined : rules.toString();
       const result = await admin.node.init({ ...params, access, signal: hungUp.signal });
       admin.audit(caller, { ...record, outcome: result.isNew ? 'applied' : 'not-applied' });
       return result;
     } catch (error) {
-      if (QuorateError.is(error))
+      if (QuorateError.is(error)) {
         admin.audit(caller, { ...record, outcome: error.outcome, code: error.code });
+      }
       throw error;
     }
   },

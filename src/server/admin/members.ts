@@ -48,8 +48,9 @@ function parseChange(
   const id = params.add ?? params.remove ?? params.promote ?? params.update ?? '';
   const needsPeer = type === 'register' || type === 'update';
   const isAddition = type === 'register' || type === 'add';
-  if (others.length > 0 || needsPeer !== (peer !== null) || (isReplica && !isAddition))
+  if (others.length > 0 || needsPeer !== (peer !== null) || (isReplica && !isAddition)) {
     throw invalidArgumentError(USAGE);
+  }
   const hasTls = admin.status().certificateValidMs !== null;
   const peerUrls = [`${hasTls ? 'https' : 'http'}://${peer}`];
   switch (type) {
@@ -68,8 +69,9 @@ function parseChange(
 /** Responds when the placement is committed; the voters follow. A dry run responds with the voters that it would give. */
 export const handlePlacement: RouteHandler<'place'> = async (params, { admin, caller }) => {
   const { voters, leader = null, replaceAfterMs = null, clear, dryRun, timeoutMs } = params;
-  if (clear && (dryRun || (voters ?? leader ?? replaceAfterMs) !== null))
+  if (clear && (dryRun || (voters ?? leader ?? replaceAfterMs) !== null)) {
     throw invalidArgumentError('?clear can only be combined with ?timeoutMs');
+  }
   if (!clear && voters === undefined) throw invalidArgumentError('POST requires ?voters=ZONE=N,… or ?clear');
   const placement = voters === undefined ? null : parsePlacement({ voters, leader, replaceAfterMs });
   if (placement === null || !dryRun) {

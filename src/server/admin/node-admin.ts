@@ -182,11 +182,12 @@ export class NodeAdmin {
   /** Returns the sender's permissions by this node's rules. Throws UNAVAILABLE while the node has none. */
   permissionsOf(sender: SenderIdentity): readonly AccessPermission[] {
     const { state } = this.node.access;
-    if (state === null)
+    if (state === null) {
       throw new QuorateError(
         'UNAVAILABLE',
         'this node has not loaded the access rules yet; use another node',
       );
+    }
     return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
   }
 
@@ -280,13 +281,14 @@ export class NodeAdmin {
     const runtime = this.node.runtime();
     if (runtime === null || !this.node.hasState()) return null;
     const now = this.node.clock.now();
-    if (this.#scrapeCache === null || now >= this.#scrapeCache.expiresAt)
+    if (this.#scrapeCache === null || now >= this.#scrapeCache.expiresAt) {
       this.#scrapeCache = {
         expiresAt: now + SCRAPE_CACHE_MS,
         depths: runtime.queueDepths(),
         anonymousPage: '',
         anonymousPageCount: 0,
       };
+    }
     return this.#scrapeCache;
   }
 
@@ -297,8 +299,9 @@ export class NodeAdmin {
       this.#requireServingRuntime();
       const client = new LocalClient((adapter) => this.node.connect(info, adapter));
       response?.once('close', () => {
-        if (client.pendingCount > 0)
+        if (client.pendingCount > 0) {
           client.disconnect(new QuorateError('ABORTED', 'the client disconnected'));
+        }
       });
       try {
         return await request(client);
@@ -349,11 +352,12 @@ export class NodeAdmin {
     }
     if (timeoutMs === 'local') this.#requireServingRuntime();
     else await this.catchUp(timeoutMs);
-    if (!this.node.hasState())
+    if (!this.node.hasState()) {
       throw new QuorateError(
         'UNAVAILABLE',
         `${id} is replaying its log or fetching its data; use another node`,
       );
+    }
     if (this.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
     // The node may have been behind when it first checked the permission.
     this.require(caller, { permission: 'snapshot' }, 'snapshot');

@@ -59,10 +59,12 @@ export class JoinResponder {
     const { directory, members, forks, links, runtime } = this.#parts;
     const { nodeId, retired } = this.#identity;
     const newest = latestGenesisOf(directory.identity);
-    if (newest !== null && isRecoveredFrom(newest, request.clusterId))
+    if (newest !== null && isRecoveredFrom(newest, request.clusterId)) {
       return { type: 'recoveredCluster', genesis: newest };
-    if (retired !== null)
+    }
+    if (retired !== null) {
       return { type: 'reject', code: 'UNAVAILABLE', message: `${nodeId} was retired by quorate recover` };
+    }
     const ordinary = (): PeerMessage => members.respondToJoin(request, runtime(), links);
     const own = directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
@@ -70,8 +72,9 @@ export class JoinResponder {
     const sender = certified === null || members.hasName(certified) ? 'member' : 'outsider';
     const response = isOwnCluster ? forks.respondToJoin(request, sender, ordinary) : ordinary();
     const mayJoin = sender === 'member' || members.expectsNodeAt(request.address);
-    if (mayJoin && response.type !== 'admitted' && request.memberSince === null)
+    if (mayJoin && response.type !== 'admitted' && request.memberSince === null) {
       this.#parts.broadcast(request);
+    }
     if (members.recordJoinRequestWhileEmpty(request)) this.#parts.onClusterFound(request.nodeId);
     return (response.type === 'admitted' ? this.#rejectCopy(request) : null) ?? response;
   }

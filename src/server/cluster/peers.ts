@@ -134,8 +134,9 @@ export class Peers {
       explain: createDecisionLogger('debug', recentEvents.log),
     });
     // After a restart during a partition, the consoles of the other side must still be able to read the status.
-    for (const [id, client] of this.lastClients)
+    for (const [id, client] of this.lastClients) {
       if (this.members.hasName(id)) recentEvents.consoleOrigins.addMember(id, client);
+    }
     const randomId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
     const send = (peer: MemberId, message: PeerMessage): void => {
       this.send(peer, message);
@@ -267,8 +268,9 @@ export class Peers {
     const { replaces } = this.#identity;
     const { rejection } = this.#joinScheduler;
     const { awaitsInit, waitingFor } = this.bootstrapping;
-    if (replaces === null && rejection !== null)
+    if (replaces === null && rejection !== null) {
       return awaitsInit ? `${rejection}; ${waitingFor}` : rejection;
+    }
     if (replaces === null) return waitingFor;
     return `${replaces.reason}; requesting to rejoin the cluster${rejection === null ? '' : `: ${rejection}`}`;
   }
@@ -283,8 +285,9 @@ export class Peers {
       this.#recentEvents.log.info({ event: 'empty' }, NEW_CLUSTER_NOTICE);
       this.bootstrapping.attemptInit(0);
     }
-    if (this.bootstrapping.awaitsInit)
+    if (this.bootstrapping.awaitsInit) {
       this.#recentEvents.log.info({ event: 'empty' }, this.bootstrapping.waitingFor);
+    }
     this.forks.start();
     this.peerPoller.start();
     this.#joinScheduler.start();
@@ -302,9 +305,11 @@ export class Peers {
    *                                             no registration, since a client could state any address
    */
   accept(socket: FrameSocket, certified?: AuthenticatedPeer): void {
-    if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name))
+    if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name)) {
       this.#links.accept(socket, certified?.name);
-    else this.#links.acceptUnverified(socket, certified.name);
+    } else {
+      this.#links.acceptUnverified(socket, certified.name);
+    }
   }
 
   /**
@@ -326,8 +331,9 @@ export class Peers {
     this.members.onMembershipChanged(change, this.#links);
     const { voters, outgoing, placement } = change.membership;
     const names = voters.map(nodeNameOf);
-    if (placement !== undefined && outgoing.length === 0 && this.members.index > before)
+    if (placement !== undefined && outgoing.length === 0 && this.members.index > before) {
       this.#recentEvents.log.info({ event: 'voters', voters: names }, `the voters are ${names.join(', ')}`);
+    }
   }
 
   async close(): Promise<void> {
@@ -345,8 +351,9 @@ export class Peers {
    */
   #onAdmitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void {
     this.#rememberClients(clients.filter(({ id }) => !this.lastClients.has(id)));
-    if (this.#identity.genesis === null && this.bootstrapping.isFresh)
+    if (this.#identity.genesis === null && this.bootstrapping.isFresh) {
       return this.#effects.admitted(genesis, membership);
+    }
     this.members
       .adoptMembership(membership, this.#links)
       .catch((error: unknown) => this.#effects.failed(error));
@@ -354,8 +361,9 @@ export class Peers {
 
   #onRecoveredClusterNamed(address: string, recoveredCluster: Genesis): void {
     const roster = this.members.rosterContaining(address);
-    if (roster !== null && isRecoveredFrom(recoveredCluster, clusterIdOf(this.#directory.identity)))
+    if (roster !== null && isRecoveredFrom(recoveredCluster, clusterIdOf(this.#directory.identity))) {
       this.#effects.superseded(recoveredCluster, roster);
+    }
   }
 
   #logAlarm({ peer, index, message }: Fork): void {
@@ -441,8 +449,9 @@ export class Peers {
 
   #connectionTo(name: string): { readonly peer: MemberId; readonly client: string } {
     const connection = this.#connected.get(name);
-    if (connection === undefined)
+    if (connection === undefined) {
       throw new Error(`received an event for peer ${name}, which is not connected`);
+    }
     return connection;
   }
 

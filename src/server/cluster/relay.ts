@@ -55,8 +55,9 @@ export class Relay {
     if (peer === undefined) throw noReportError(name, 'no node with that name is connected');
     const open = [...this.#open.values()].filter((each) => each.peer === peer);
     // One principal gets no more than are still free.
-    if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length)
+    if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length) {
       throw new QuorateError('OVERLOADED', `${open.length} requests to ${name} are pending; try again later`);
+    }
     const request = this.#node.newRequestId();
     const result = new Deferred<AdminResult>();
     this.#open.set(request, { peer, principal, result });
@@ -95,9 +96,11 @@ export class Relay {
   }
 
   linkDown(peer: MemberId): void {
-    for (const [request, open] of this.#open)
-      if (open.peer === peer)
+    for (const [request, open] of this.#open) {
+      if (open.peer === peer) {
         this.#end(request, errorToFailure(noReportError(nodeNameOf(peer), 'connection closed')));
+      }
+    }
   }
 
   close(): void {

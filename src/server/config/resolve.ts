@@ -161,11 +161,12 @@ function checkConsistency(settings: NodeSettings): void {
   if (insecure && tls !== null) {
     throw configError('insecure and tls are mutually exclusive', 'remove one of them');
   }
-  if (tls === null && settings.requireClientCertificate)
+  if (tls === null && settings.requireClientCertificate) {
     throw configError(
       'requireClientCertificate requires tls',
       'generate certificates with quorate certs and add --tls DIR',
     );
+  }
   if (tls === null) rejectExposedPorts(settings);
   if (peerListen.port === 0 && ownAddress(settings.id, settings.peers).port !== 0) {
     throw configError(
@@ -216,8 +217,9 @@ function rejectSharedPorts(settings: NodeSettings): void {
   const keys = new Map<string, string>();
   for (const [key, address] of Object.entries(listenAddressesOf(settings))) {
     const text = formatEndpoint(address);
-    if (address.port !== 0 && keys.has(text))
+    if (address.port !== 0 && keys.has(text)) {
       throw configError(`${keys.get(text)} and ${key} are both ${text}; they must use different ports`);
+    }
     keys.set(text, key);
   }
 }

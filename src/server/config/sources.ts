@@ -76,20 +76,22 @@ export class UserSettings {
     this.#addVariables(env);
     for (const [key, raw] of Object.entries(flags)) {
       if (raw === undefined) continue;
-      if (!isSettingKey(key))
+      if (!isSettingKey(key)) {
         throw unknownSettingError(toFlagName(key), closestSpelling(key, SETTING_KEYS), toFlagName);
+      }
       this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
     }
   }
 
   #addOptions({ name, values, otherKeys = [] }: SettingsOptions): void {
     for (const [key, raw] of Object.entries(values)) {
-      if (!isSettingKey(key))
+      if (!isSettingKey(key)) {
         throw unknownSettingError(
           `"${key}" in ${name}`,
           closestSpelling(key, [...SETTING_KEYS, ...otherKeys]),
           quote,
         );
+      }
       if (raw !== undefined) this.#given.set(key, { raw, source: { from: 'option', name } });
     }
   }
@@ -101,8 +103,9 @@ export class UserSettings {
     }
     for (const [key, raw] of Object.entries(content)) {
       if (key.startsWith('//')) continue;
-      if (!isSettingKey(key))
+      if (!isSettingKey(key)) {
         throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, SETTING_KEYS), quote);
+      }
       this.#given.set(key, { raw, source: { from: 'file', name: path } });
     }
   }
@@ -122,8 +125,9 @@ export class UserSettings {
       }
     }
     for (const variable of Object.keys(env)) {
-      if (!variable.startsWith('QUORATE_') || VARIABLES.includes(variable) || isUnrelatedVariable(variable))
+      if (!variable.startsWith('QUORATE_') || VARIABLES.includes(variable) || isUnrelatedVariable(variable)) {
         continue;
+      }
       const word = variable.slice('QUORATE_'.length);
       const known = SETTING_KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length));
       const meant = closestSpelling(word, known) ?? known.find((each) => outlineOf(each) === outlineOf(word));

@@ -8,11 +8,14 @@ import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts'
 import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
 
 export function traceReceived(trace: DecisionLogger, event: LoopEvent): void {
-  if (event.type === 'peerMessages')
+  if (event.type === 'peerMessages') {
     for (const message of event.messages) tracePeerMessage(trace, 'received', event.peer, message);
-  if (event.type === 'clientMessages')
-    for (const { type } of event.messages)
+  }
+  if (event.type === 'clientMessages') {
+    for (const { type } of event.messages) {
       trace({ about: 'message' }, `received from client ${event.connection}: ${type}`);
+    }
+  }
 }
 
 export function tracePeerMessage(

@@ -404,8 +404,9 @@ export class NodeLoop {
     scheduler.beginTurn(now, pausedMs);
     // Continue with the committed entries that earlier turns had no time for. `#drainRaft` applies the new
     // ones.
-    if (this.#applier.isBehind)
+    if (this.#applier.isBehind) {
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
+    }
     this.timers.runDue(now, pausedMs);
     this.#drainRaft(now);
     const hasTasks = scheduler.hasWork || longReads.blocksApply;
@@ -430,8 +431,9 @@ export class NodeLoop {
       this.#reads.flush(now);
       if (!this.#raft.needsDrain) return;
       // Leave the remaining output to the next turn, so that the sockets are read in between.
-      if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind))
+      if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind)) {
         return this.#raftTimer.runBy(IMMEDIATELY);
+      }
       const output = this.#raft.drain(now);
       this.#raftTimer.at = output.wakeAt;
       this.#handleRaftOutput(output, now);
@@ -474,8 +476,9 @@ export class NodeLoop {
   #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
     const led = this.#view.isLeader;
     const { term, leader } = this.#view;
-    if (leadership.leader !== null && leadership.leader !== this.#view.leader)
+    if (leadership.leader !== null && leadership.leader !== this.#view.leader) {
       this.#meters.recordLeaderChange();
+    }
     this.#view.update(leadership, now);
     this.#transfers.leadershipChanged(now);
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();

@@ -19,21 +19,25 @@ export async function readCommittedEntries(
 ): Promise<CommittedEntries> {
   // Applied entries are both committed and on this node's disk.
   const { base, lastApplied: lastIndex } = raft.status();
-  if (index > lastIndex)
+  if (index > lastIndex) {
     throw new QuorateError(
       'FUTURE_REVISION',
       `index ${index} is not committed; the log ends at ${lastIndex}`,
     );
+  }
   const run = index < base.index ? undefined : raft.termsThrough(index).at(-1);
   if (run === undefined) throw compactedError(index);
   const after = { clusterId, index, term: run.term, termId: run.id };
   if (index === lastIndex) return { after, entries: [], lastIndex };
   return await new Promise((resolve, reject) => {
     store.read(index + 1, lastIndex, maxBytes, (cause, entries) => {
-      if (cause !== null)
+      if (cause !== null) {
         reject(new QuorateError('UNAVAILABLE', `failed to read the log: ${cause.message}`, { cause }));
-      else if (entries.length === 0) reject(compactedError(index));
-      else resolve({ after, entries, lastIndex });
+      } else if (entries.length === 0) {
+        reject(compactedError(index));
+      } else {
+        resolve({ after, entries, lastIndex });
+      }
     });
   });
 }

@@ -287,7 +287,7 @@ type ReplicationProgress = Pick<
 function replicationProgressOf(
   runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null,
 ): ReplicationProgress {
-  if (runtime === null)
+  if (runtime === null) {
     return {
       leader: null,
       isCatchingUp: false,
@@ -296,6 +296,7 @@ function replicationProgressOf(
       commitIndex: 0,
       appliedIndex: 0,
     };
+  }
   const { leader, leaderCommit, commitIndex, lastApplied } = runtime.raft.status();
   const hasVote = isCommittedVoter(runtime.raft);
   return {

@@ -60,8 +60,9 @@ export async function findStartProblems(
 /** Replaces the hints that assume a node that is new, or that has stopped. */
 function hintOf(error: unknown, run: RunningNodeInfo): string | null {
   const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
-  if (hint === CERTS_HINT)
+  if (hint === CERTS_HINT) {
     return 'Install a matching set of TLS files, or restore the previous files; no restart is required.';
+  }
   if (!isDataLoss(error)) return hint;
   return run.directory()?.hasOtherVoters === true
     ? 'Save a backup. If that succeeds, restart only this node, which will resync from a quorum of its peers.'

@@ -177,12 +177,14 @@ export class NodeRuntime implements ActiveRuntime {
   readonly post = (event: LoopEvent): void => {
     if (this.#trace !== undefined) traceReceived(this.#trace, event);
     if (event.type === 'peerMessages') {
-      if (event.messages.some(({ type }) => type === 'logRegression'))
+      if (event.messages.some(({ type }) => type === 'logRegression')) {
         return this.#owner.logRegressed(event.peer);
+      }
       this.#snapshots.receive(event.peer, event.messages);
       const [first] = event.messages;
-      if (first?.type === 'raft' && first.message.type === 'append')
+      if (first?.type === 'raft' && first.message.type === 'append') {
         this.#leaderReadSeq = first.message.readSeq;
+      }
     }
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
     this.#driver.post(event);

@@ -332,8 +332,9 @@ export class RunningNode {
 
   async #recover(request: RecoveryRequest): Promise<SurvivorReport> {
     // After a crash, the log can have a revocation that the stored rules lack.
-    if (request.step !== 'survey' && this.runtime?.loop.isReplaying === true)
+    if (request.step !== 'survey' && this.runtime?.loop.isReplaying === true) {
       throw new QuorateError('UNAVAILABLE', `${this.id} is replaying its log; retry the command`);
+    }
     return await this.survivor.handle(request);
   }
 
@@ -375,8 +376,9 @@ export class RunningNode {
     );
     const directory = await openNodeDirectory(this.#host, this.#settings).finally(stopProgressLog);
     this.#transition({ type: 'directoryOpened', directory });
-    if (this.#host.recordNodeStart !== undefined)
+    if (this.#host.recordNodeStart !== undefined) {
       this.#run = await this.#host.recordNodeStart(this.#settings.dataDir);
+    }
     if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);
   }
@@ -385,11 +387,14 @@ export class RunningNode {
     if (this.#state.type === 'closing') return;
     const { replaces } = directory.identity;
     const retirement = describeRetirement(directory.identity, directory.retainedDirectories);
-    if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
-    else if (replaces !== null)
+    if (retirement !== null) {
+      this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
+    } else if (replaces !== null) {
       this.#log.warn({ code: 'REPAIRING' }, `${replaces.reason}; requesting to rejoin the cluster`);
-    if (replaces !== null && replaces.recoveredCluster === undefined)
+    }
+    if (replaces !== null && replaces.recoveredCluster === undefined) {
       this.#recentEvents.incidents.record('repair', this.#host.clock.now());
+    }
     const peers: Peers = new Peers({
       settings: this.#settings,
       directory,
@@ -503,8 +508,9 @@ export class RunningNode {
       this.#recentEvents.turn(runtime);
       this.#failovers?.turn(runtime);
     }
-    if (this.#directory?.hasRedundantData === true && isRuntimeReady(this.runtime))
+    if (this.#directory?.hasRedundantData === true && isRuntimeReady(this.runtime)) {
       this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
+    }
     if (!this.#isReady && isRuntimeReady(this.runtime)) {
       this.#isReady = true;
       this.#recentEvents.logReady(this.runtime);

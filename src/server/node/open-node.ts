@@ -60,11 +60,12 @@ async function openMachineHost(
 async function checkHooks(log: Logger): Promise<readonly string[]> {
   try {
     const broken = await findBrokenHooks(systemClock);
-    if (broken.length > 0)
+    if (broken.length > 0) {
       log.warn(
         { nodejs: process.versions.node, broken: broken.join(', ') },
         'some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier LTS release of Node.js',
       );
+    }
     return broken;
   } catch (error) {
     log.warn({ reason: messageOf(error) }, 'skipped the Node.js hook check: cannot connect to 127.0.0.1');

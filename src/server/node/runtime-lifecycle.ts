@@ -149,8 +149,9 @@ export class RuntimeLifecycle {
   post(event: LoopEvent): void {
     const admitted = this.#writeCounts.filterEvent(event);
     this.#guard.handleEvent(admitted);
-    if (this.#runtime === null && admitted.type === 'peerMessages')
+    if (this.#runtime === null && admitted.type === 'peerMessages') {
       rejectForwardedWrites(admitted.messages, (message) => this.#send(admitted.peer, message));
+    }
     this.#runtime?.post(admitted);
   }
 
@@ -310,8 +311,13 @@ export class RuntimeLifecycle {
   async #prepareReplay(machine: StateMachine, commitIndex: LogIndex): Promise<void> {
     this.#openingStep = `sorting ${machine.keyCount} keys`;
     machine.sortKeysAt(commitIndex);
-    for (machine.advance(SORT_TURN_US); machine.isUnfinished && !this.#closed; machine.advance(SORT_TURN_US))
+    for (
+      machine.advance(SORT_TURN_US);
+      machine.isUnfinished && !this.#closed;
+      machine.advance(SORT_TURN_US)
+    ) {
       await new Promise<void>((resolve) => void this.#host.clock.endOfTurn(resolve));
+    }
   }
 
   #restartFromSnapshot(manifest: SnapshotManifest): void {
@@ -339,8 +345,9 @@ export class RuntimeLifecycle {
     const fetched = await this.#installer.install(manifest);
     if (fetched !== null) {
       this.#log.info({ index: manifest.last.index }, 'installed a snapshot');
-      if (this.#directory.identity.distrusted !== null)
+      if (this.#directory.identity.distrusted !== null) {
         await this.#directory.keepOnlyTrustedSnapshot(manifest);
+      }
     }
     await this.#openOrReportDataLoss(fetched);
   }

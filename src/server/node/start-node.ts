@@ -131,15 +131,18 @@ function clientAddressOf(port: number | undefined, client: string | undefined): 
 }
 
 function checkInitOptions(options: InitOptions): InitOptions {
-  if (Object.prototype.toString.call(options) !== '[object Object]')
+  if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalidArgumentError(`init options must be an object, not ${inspect(options)}`);
+  }
   const unknown = Object.keys(options).find((name) => !INIT_OPTIONS.includes(name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw invalidArgumentError(`unknown option "${unknown}"; allowed: ${INIT_OPTIONS.join(', ')}`);
+  }
   const { access = '', signal } = options;
   if (typeof access !== 'string') throw invalidArgumentError('access must be the text of a rules file');
-  if (signal !== undefined && typeof signal?.aborted !== 'boolean')
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') {
     throw invalidArgumentError('signal must be an AbortSignal');
+  }
   return options;
 }
 

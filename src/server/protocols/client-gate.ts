@@ -116,8 +116,9 @@ export class ClientGate {
     // The client only asks whether this port has TLS. That is no failed login.
     if (request.url === TLS_PROBE_TARGET) return unauthenticated('credentials are required');
     const { source } = this.#authenticator.access;
-    if (source === 'runtime' || source === 'none' || isOpen(request, wants))
+    if (source === 'runtime' || source === 'none' || isOpen(request, wants)) {
       return this.#checkLogin(request, wants);
+    }
     const rejection = source === 'file' ? this.#checkLogin(request, wants) : unauthenticated(CORRUPT_RULES);
     if (rejection === null || !asksForData(request, wants)) return rejection;
     // The credential may be newer than the file. The client must try another node instead of giving up.
@@ -131,8 +132,9 @@ export class ClientGate {
   #checkLogin(request: AnyRequest, wants: Wants): HttpRejection | null {
     const rejected = this.#rejected.get(request);
     const { access, failures } = this.#authenticator;
-    if (rejected !== undefined && access.needsLogin && access.state !== null)
+    if (rejected !== undefined && access.needsLogin && access.state !== null) {
       return isOpen(request, wants) ? null : rejected;
+    }
     const problem = this.#identify(request);
     if (problem === null || isOpen(request, wants)) return null;
     if (problem === UNKNOWN_RENEWAL) return { status: 503, code: 'UNAVAILABLE', message: problem };
@@ -144,8 +146,9 @@ export class ClientGate {
     }
     const message = hasToken ? problem : this.#describeMissingLogin(problem);
     // The console asks in this way whether it must show its form. That is no failed login.
-    if (!hasToken && !hasCertificate && request.url === ROUTES.permissions.path)
+    if (!hasToken && !hasCertificate && request.url === ROUTES.permissions.path) {
       return unauthenticated(message);
+    }
     failures.record(
       hasToken ? 'token' : hasCertificate ? 'certificate' : 'none',
       this.#proxies.addressOf(request),
@@ -212,8 +215,9 @@ export class ClientGate {
     }
     if (identity === undefined) return unauthenticated('this cluster now requires authentication');
     const isDistrusted = isCertificate(identity.credential) && this.#certificateOf(request).kind !== 'valid';
-    if (isDistrusted || !this.#authenticator.isStillValid(identity))
+    if (isDistrusted || !this.#authenticator.isStillValid(identity)) {
       return unauthenticated("this connection's credentials are no longer valid");
+    }
     this.#keepOpen(identity);
     return null;
   };

@@ -29,7 +29,9 @@ export function queueMetrics(
     if (queue === null) {
       for (const status of JOB_STATUSES) others.jobs[status] += jobs[status];
       others.oldestAgeMs = Math.max(others.oldestAgeMs, oldestAgeMs);
-    } else named.push({ queue, jobs, oldestAgeMs });
+    } else {
+      named.push({ queue, jobs, oldestAgeMs });
+    }
   }
   return { series: [...named, others], isTruncated };
 }

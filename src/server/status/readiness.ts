@@ -73,10 +73,12 @@ function notMemberReason({ hasVote, isReplica }: Readiness): string | null {
 }
 
 function lagReason(status: Readiness, maxLagMs: number | null): string | null {
-  if (maxLagMs !== null && status.stalenessMs !== null && status.stalenessMs > maxLagMs)
+  if (maxLagMs !== null && status.stalenessMs !== null && status.stalenessMs > maxLagMs) {
     return `stale by up to ${status.stalenessMs} ms`;
-  if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)
+  }
+  if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs) {
     return `last leader contact was ${status.leaderContactMsAgo} ms ago`;
+  }
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
   // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
@@ -110,8 +112,9 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
 export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, commitIndex } = raft.status();
   const { membership } = raft.membershipAt(commitIndex);
-  if (!canRemainNonVoter(membership, id) || ![...latest.voters, ...latest.learners].includes(id))
+  if (!canRemainNonVoter(membership, id) || ![...latest.voters, ...latest.learners].includes(id)) {
     return false;
+  }
   const namesakes = membersOf(membership).filter((member) => nodeNameOf(member) === nodeNameOf(id));
   return namesakes.length === 1 && namesakes[0] === id;
 }

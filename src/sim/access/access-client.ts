@@ -150,8 +150,9 @@ export class AccessClient {
       const { request } = sent;
       open.set(head.id, sent);
       invariants.onSent(sent.value, visit.login);
-      if (request.type === 'read') send({ ...head, ...request });
-      else
+      if (request.type === 'read') {
+        send({ ...head, ...request });
+      } else {
         send({
           type: 'write',
           ...head,
@@ -159,6 +160,7 @@ export class AccessClient {
           sequence: 0,
           operation: encodeOperation(request.operation),
         });
+      }
     }
     socket.close();
   }
@@ -170,8 +172,9 @@ export class AccessClient {
     open: ReadonlyMap<number, SentRequest>,
   ): void {
     if (message.type === 'events') return this.#world.invariants.checkEvent(login, watched, message.revision);
-    if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse')
+    if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse') {
       return;
+    }
     const sent = open.get(message.id);
     if (sent !== undefined) this.#check(login, sent, message.type === 'failed' ? message.code : message);
   }

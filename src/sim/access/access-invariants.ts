@@ -76,24 +76,30 @@ export class AccessInvariants {
   onApplied(member: MemberId, entry: Entry, machine: StateMachine): void {
     if (entry.index <= this.lastIndex) return;
     let { rules } = this.#states.at(-1) ?? FIRST_STATE;
-    if (entry.kind === 'membership')
-      for (const each of membersOf(entry.membership))
+    if (entry.kind === 'membership') {
+      for (const each of membersOf(entry.membership)) {
         this.#admittedAt.set(each, this.#admittedAt.get(each) ?? entry.index);
-    if (entry.kind === 'command')
-      for (const { operation } of decodeEnvelope(entry.data).requests)
+      }
+    }
+    if (entry.kind === 'command') {
+      for (const { operation } of decodeEnvelope(entry.data).requests) {
         rules = this.#execute(rules, operation);
+      }
+    }
     this.#states.push({ rules, revision: machine.revision });
     const result = machine.query(getQuery(...ACCESS_TEST_KEYS), PAGE);
     const found = result.type === 'get' ? result.records.map((each) => each && keyToLatin1(each.value)) : [];
     const actual = found.join();
     const expected = ACCESS_TEST_KEYS.map((key) => this.#values.get(key)).join();
-    if (actual !== expected)
+    if (actual !== expected) {
       this.#fail(WRITES, member, `after index ${entry.index} the values are ${actual}, not ${expected}`);
+    }
   }
 
   #execute(rules: Rules, operation: Operation): Rules {
-    if (operation.type === 'accessChange')
+    if (operation.type === 'accessChange') {
       return (decodeChanges(operation.changes) ?? []).reduce(changed, rules);
+    }
     if (operation.type !== 'put' || operation.value === 'keep') return rules;
     const key = keyToLatin1(operation.key);
     const value = keyToLatin1(operation.value);
@@ -124,22 +130,25 @@ export class AccessInvariants {
   ): void {
     const { member, user } = login;
     const admittedAt = this.#admittedAt.get(member) ?? Infinity;
-    if (!this.#states.slice(admittedAt).some(fits))
+    if (!this.#states.slice(admittedAt).some(fits)) {
       this.#fail(
         ADMISSION,
         member,
         `it shows revision ${revision}, and became a member at index ${admittedAt}`,
       );
+    }
     const possible = this.#states.slice(Math.max(since, admittedAt)).filter(fits);
-    if (!possible.some(({ rules }) => allows(rules, login, 'read', key)))
+    if (!possible.some(({ rules }) => allows(rules, login, 'read', key))) {
       this.#fail(READS, member, `${user} sees ${key} at revision ${revision}`);
+    }
   }
 
   /** Checks the rejection of a request that was sent when the index `since` had been applied. */
   checkRejection(login: ObservedLogin, permission: 'read' | 'write', key: string, since: LogIndex): void {
     this.#count('rejections under changing rules');
-    if (this.#states.slice(since).every(({ rules }) => allows(rules, login, permission, key)))
+    if (this.#states.slice(since).every(({ rules }) => allows(rules, login, permission, key))) {
       this.#fail(GRANTS, login.member, `${login.user} may ${permission} ${key} since index ${since}`);
+    }
   }
 
   #count(name: string): void {

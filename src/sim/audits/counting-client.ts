@@ -129,7 +129,8 @@ export class CountingClient {
 }
 
 function responseIn(response: ResponseMessage): OperationResponse {
-  if (response.type !== 'writeResponse')
+  if (response.type !== 'writeResponse') {
     throw new Error(`a write received a response of type ${response.type}`);
+  }
   return response.response;
 }

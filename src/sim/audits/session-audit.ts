@@ -194,12 +194,14 @@ class SessionAuditRun implements SimulationContext {
     const missing = values
       .toSorted((a, b) => (a < b ? -1 : 1))
       .findIndex((value, at) => value !== BigInt(at) + 1n);
-    if (missing >= 0)
+    if (missing >= 0) {
       this.#fail(`${increments} increments were requested, but no response contains ${missing + 1}`);
+    }
     const revisions = this.#nodes.map(({ running }) => running?.runtime?.machine.revision ?? 0);
     const counted = BigInt(Math.max(...revisions)) - 1n;
-    if (counted !== BigInt(increments))
+    if (counted !== BigInt(increments)) {
       this.#fail(`${increments} increments were requested, but ${counted} took effect`);
+    }
     const audit = {
       hash: this.#trace.hex(),
       simulatedMs: this.kernel.now(),
@@ -210,8 +212,9 @@ class SessionAuditRun implements SimulationContext {
       resolved,
     };
     const { lostResponses, kills, copies } = audit;
-    if (Math.min(lostResponses, kills, copies, resolved) === 0)
+    if (Math.min(lostResponses, kills, copies, resolved) === 0) {
       throw new Error('one of the faults never occurred, so this run proves nothing');
+    }
     return audit;
   }
 

@@ -77,8 +77,9 @@ class SeedRunner {
   async #stopOnSignal(stopping: StopSignals): Promise<void> {
     const signal = await stopping.received;
     this.#isStopping = true;
-    if (signal === 'SIGINT')
+    if (signal === 'SIGINT') {
       this.#progress.printNotice('stopping after this seed; press Ctrl-C again to stop immediately');
+    }
   }
 
   #canStartSeed(index: number): boolean {
@@ -116,8 +117,9 @@ class SeedRunner {
     const result = await runPlan(plan, hooks);
     if (this.#flags.twice === true) {
       const { hash } = await runPlan(plan);
-      if (hash !== result.hash)
+      if (hash !== result.hash) {
         throw new Error(`nondeterministic run: the same seed produced hashes ${result.hash} and ${hash}`);
+      }
     }
     this.#tally.add(result);
     if (this.#out.format === 'json') await this.#printJsonLine({ type: 'seed', ...result });

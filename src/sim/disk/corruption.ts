@@ -44,10 +44,12 @@ export function injectCorruption(device: DiskDevice, corruption: Corruption): bo
 function applyCorruption(device: DiskDevice, corruption: Corruption): boolean {
   switch (corruption.kind) {
     case 'bit flip':
-      if (corruption.of === 'file')
+      if (corruption.of === 'file') {
         return flipInFile(device, (name) => name !== WATERMARK_FILE || !lacksCountedBatches(device));
-      if (corruption.of === 'snapshot')
+      }
+      if (corruption.of === 'snapshot') {
         return flipInFile(device, (name) => snapshotIdFromFileName(name) !== null);
+      }
       return flipInRecord(device, corruption.of);
     case 'lost record':
       return loseRecord(device);

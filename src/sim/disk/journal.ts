@@ -36,8 +36,9 @@ export class UndoJournal {
 
   apply(change: DiskChange, syncState: SyncState): void {
     this.#entries.push({ change, inverse: this.#image.apply(change), syncState });
-    while (this.#entries.length > MAX_CHANGES && this.#entries[0]?.syncState !== 'never stored')
+    while (this.#entries.length > MAX_CHANGES && this.#entries[0]?.syncState !== 'never stored') {
       this.#entries.shift();
+    }
   }
 
   /**

@@ -22,8 +22,9 @@ export class MemoryBlocks implements ColdBlockStore {
 
   read(block: ColdBlockHandle, offset: number, length: number): Uint8Array {
     const content = this.#blocks.get(block);
-    if (content === undefined || offset + length > content.length)
+    if (content === undefined || offset + length > content.length) {
       throw new Error(`read outside the written data: ${length} bytes at ${offset} of block ${block}`);
+    }
     return content.slice(offset, offset + length);
   }
 

@@ -33,8 +33,9 @@ export function enabledEvents(
     const at = state.nodes.findIndex(({ id }) => id === message.to);
     const what = { type: 'message', message } as const;
     events.push({ at, what, key: number, costs: null, takes: number });
-    if (remainingBudget(state, 'repeats') > 0)
+    if (remainingBudget(state, 'repeats') > 0) {
       events.push({ at, what, key: number, costs: 'repeats', takes: null });
+    }
   }
   return events;
 }
@@ -48,22 +49,26 @@ function addLocalEvents(
   const node = state.nodes[at];
   if (node === undefined) return;
   const add = (key: number, what: ExploredNodeEvent, costs: EventBudget | null): void => {
-    if (costs === null || remainingBudget(state, costs) > 0)
+    if (costs === null || remainingBudget(state, costs) > 0) {
       events.push({ at, key, what, costs, takes: null });
+    }
   };
   if (node.openWrites > 0) add(PERSIST, { type: 'persist' }, null);
-  for (let kept = 0; kept <= node.openWrites; kept += 1)
+  for (let kept = 0; kept <= node.openWrites; kept += 1) {
     add(CRASH - kept, { type: 'crash', kept }, 'crashes');
+  }
   if (node.leads) {
     const value = remainingBudget(state, 'proposals');
     add(PROPOSE - value, { type: 'propose', value }, 'proposals');
     add(HEARTBEAT, { type: 'heartbeat' }, 'heartbeats');
     const minIndex = state.memory.committed.length;
     add(READ - minIndex, { type: 'read', minIndex }, 'reads');
-    for (const [position, voters] of topology.targets.entries())
+    for (const [position, voters] of topology.targets.entries()) {
       add(RECONFIGURE - position, { type: 'reconfigure', voters }, 'reconfigurations');
-    for (const [position, to] of topology.ids.entries())
+    }
+    for (const [position, to] of topology.ids.entries()) {
       if (to !== node.id) add(TRANSFER - position, { type: 'transfer', to }, 'transfers');
+    }
     return;
   }
   if (!topology.candidates.includes(node.id)) return;

@@ -87,8 +87,9 @@ class Exploration {
       for (const state of layer) {
         this.#expand(state, next);
         if (this.#finding !== null || this.#seen.size >= stop.states) return this.#report(false);
-        if (this.#transitions % STOP_CHECK_INTERVAL === 0 && stop.shouldStop?.() === true)
+        if (this.#transitions % STOP_CHECK_INTERVAL === 0 && stop.shouldStop?.() === true) {
           return this.#report(false);
+        }
       }
       layer = next;
       stop.onProgress?.(this.#report(false));

@@ -212,8 +212,9 @@ export class ExploredNode {
     const sentBefore = this.#sent.length;
     this.#step({ type: 'message', message: response });
     // The node sends `pull` only if a newer log would win it a quorum, which may take more voters than `by`.
-    for (const id of votersOf(this.#raft.membership))
+    for (const id of votersOf(this.#raft.membership)) {
       if (id !== by && this.#sent.length === sentBefore) this.#grantPreVote(id);
+    }
   }
 
   #completeOldestWrite(): void {
@@ -248,8 +249,9 @@ export class ExploredNode {
       this.#open.push(output.persist);
       this.#log = applyWrite({ ...EMPTY_DISK, entries: this.#log }, output.persist).entries;
     }
-    for (const message of output.messages)
+    for (const message of output.messages) {
       if (!isPreVote(message)) this.#sent.push(normalizeOutgoing(message));
+    }
     if (output.leadership?.role === 'leader') this.#elected.push(output.leadership.term);
     for (const result of output.results) this.#finishRead(result);
     this.#handleOutput(output);
@@ -269,8 +271,9 @@ export class ExploredNode {
 
 /** Returns a short text that identifies an entry at a given index: its term, and its value or its voters. */
 export function entryLabel(entry: Entry): string {
-  if (entry.kind === 'membership')
+  if (entry.kind === 'membership') {
     return `${entry.term}=${entry.membership.voters.join()}/${entry.membership.outgoing.join()}`;
+  }
   return entry.kind === 'command' ? `${entry.term}=${entry.data[0] ?? ''}` : `${entry.term}`;
 }
 
@@ -306,8 +309,9 @@ function isPreVote(message: Message): boolean {
 
 /** Normalizes the timestamp and health hints of an outgoing message, so that messages with the same content compare as equal. */
 function normalizeOutgoing(message: Message): Message {
-  if (message.type === 'append')
+  if (message.type === 'append') {
     return { ...message, sentAt: 0, quorumWriteLatencyMs: Number.MAX_SAFE_INTEGER };
+  }
   return message.type === 'appendResponse' ? { ...message, sentAt: 0, health: HEALTHY } : message;
 }
 

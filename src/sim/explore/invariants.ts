@@ -106,11 +106,12 @@ export function checkCommit(
 export function checkLogMatching(left: readonly string[], right: readonly string[]): void {
   let at = Math.min(left.length, right.length) - 1;
   while (at >= 0 && termOf(left[at]) !== termOf(right[at])) at -= 1;
-  for (; at >= 0; at -= 1)
+  for (; at >= 0; at -= 1) {
     assertInvariant(
       left[at] === right[at],
       'logs with the same term at an index are equal up to it (Log Matching)',
     );
+  }
 }
 
 function termOf(name: string | undefined): string | undefined {

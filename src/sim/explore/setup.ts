@@ -77,8 +77,9 @@ class Setup {
   #deliver(from: NodeLetters, to: NodeLetters): void {
     for (const number of this.state.inFlight) {
       const message = this.#table.message(number);
-      if (memberIdsOf(from).includes(message.from) && memberIdsOf(to).includes(message.to))
+      if (memberIdsOf(from).includes(message.from) && memberIdsOf(to).includes(message.to)) {
         this.#apply(message.to, { type: 'message', message }, number);
+      }
     }
   }
 

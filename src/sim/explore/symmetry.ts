@@ -20,8 +20,9 @@ export class SymmetryReducer {
   keyOf(state: GlobalState): number {
     const rest = this.#hashBudgetsAndHistory(state);
     let key = Infinity;
-    for (const renaming of this.#renamings)
+    for (const renaming of this.#renamings) {
       key = Math.min(key, this.#hashUnderPermutation(state, renaming, rest));
+    }
     return key;
   }
 

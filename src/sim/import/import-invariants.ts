@@ -47,8 +47,9 @@ export class ImportInvariants {
     const records = result.type === 'get' ? result.records : [];
     const actual = [machine.revision, machine.leaseCount, machine.lastImport, digest, describe(records)];
     const expected = [model.revision, model.leases.size, model.lastImport, first, describe(recordsOf(model))];
-    if (!isDeepStrictEqual(actual, expected))
+    if (!isDeepStrictEqual(actual, expected)) {
       this.#fail(STATES, member, `after index ${entry.index}: ${show(actual)}, not ${show(expected)}`);
+    }
   }
 
   /** Checks the response to a read of one key. */
@@ -57,8 +58,9 @@ export class ImportInvariants {
       model.lastImport?.phase !== 'running' &&
       model.revision === revision &&
       model.records.get(key)?.modRevision === record?.modRevision;
-    if (!this.#states.some(fits))
+    if (!this.#states.some(fits)) {
       this.#fail(READS, member, `${key} is ${describe([record])} at revision ${revision}`);
+    }
   }
 
   checkFinished(source: ModelState): void {

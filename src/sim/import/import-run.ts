@@ -72,8 +72,9 @@ export class ImportRun extends OperatorScenario {
   async #importUntilFinished(): Promise<void> {
     for (let id = 1n; ; id += 1n) {
       try {
-        if (await this.#import(new ImportWriter(id, (operation) => this.#send(operation), BATCH_BYTES)))
+        if (await this.#import(new ImportWriter(id, (operation) => this.#send(operation), BATCH_BYTES))) {
           return;
+        }
         this.#invariants.count('interrupted imports');
         if (this.#changes.chance(50)) await this.#send({ type: 'importAbort' });
       } catch (error) {
@@ -89,11 +90,14 @@ export class ImportRun extends OperatorScenario {
     do {
       for (let left = this.#changes.below(12); left > 0; left -= 1) this.#changeSource();
       const { leases, records } = this.#source;
-      for (const { id, ttlMs } of leases.values())
+      for (const { id, ttlMs } of leases.values()) {
         if (!writer.leases.has(id)) await writer.addLease(id, ttlMs);
-      for (const record of records.values())
-        if (writer.records.get(bytesToText(record.key))?.modRevision !== record.modRevision)
+      }
+      for (const record of records.values()) {
+        if (writer.records.get(bytesToText(record.key))?.modRevision !== record.modRevision) {
           await writer.put(record);
+        }
+      }
       for (const key of writer.records.keys()) if (!records.has(key)) await writer.delete(key);
       await writer.keepOnlyLeases(leases.values().map(({ id }) => id));
       await this.operator.pause(1 + this.#changes.below(100));
@@ -109,16 +113,18 @@ export class ImportRun extends OperatorScenario {
     const key = draws.pick(IMPORT_TEST_KEYS);
     const id = draws.pick(LEASES);
     const record = state.records.get(key);
-    if (draws.chance(8))
+    if (draws.chance(8)) {
       this.#source = state.leases.has(id) ? withoutLease(state, id) : withLease(state, id, TTL_MS);
-    else if (record !== undefined && draws.chance(30)) this.#source = withoutRecords(state, [record]);
-    else
+    } else if (record !== undefined && draws.chance(30)) {
+      this.#source = withoutRecords(state, [record]);
+    } else {
       this.#source = withRecord(
         state,
         bytes(key),
         bytes(`v${state.revision}`),
         state.leases.has(id) ? id : NO_LEASE,
       );
+    }
   }
 
   /** Also repeats some operations that have had a response, as a network may. */
@@ -129,8 +135,9 @@ export class ImportRun extends OperatorScenario {
         kind: 'write',
         operation: encodeOperation(operation),
       });
-      if (reply?.type === 'writeResponse' && reply.response.type === 'failure')
+      if (reply?.type === 'writeResponse' && reply.response.type === 'failure') {
         throw errorFromFailure(reply.response.failure);
+      }
       if (reply !== null && this.#changes.chance(90)) return;
       this.#invariants.count('repeated steps of an import');
       await this.operator.pause(10);
@@ -148,8 +155,9 @@ export class ImportRun extends OperatorScenario {
       if (read === null) throw new Error('every protocol has a get');
       try {
         const reply = await caller.call(node, 1_000, (arrival) => read.serve(arrival));
-        if (reply?.type === 'readResponse' && reply.result.type === 'get')
+        if (reply?.type === 'readResponse' && reply.result.type === 'get') {
           this.#invariants.checkRead(node.member, key, reply.revision, reply.result.records[0] ?? null);
+        }
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
         if (error.code === 'IMPORTING') this.#invariants.count('reads rejected during an import');

@@ -72,8 +72,9 @@ export class Kernel {
       if (event === null && !this.#hasMicrotasks) break;
       if (event === null) continue;
       this.#eventsAtOnce = event.atMs === this.#nowMs ? this.#eventsAtOnce + 1 : 0;
-      if (this.#eventsAtOnce > MAX_EVENTS_AT_ONCE)
+      if (this.#eventsAtOnce > MAX_EVENTS_AT_ONCE) {
         throw new Error('too many events at the same time: a busy loop');
+      }
       this.#nowMs = event.atMs;
       this.#events += 1;
       event.task?.();

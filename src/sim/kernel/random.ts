@@ -48,8 +48,9 @@ class CountedStream implements RandomStream {
 
   /** Returns a whole number in [0, bound). The modulo bias is negligible: less than bound / 2^32. */
   below(bound: number): number {
-    if (!Number.isInteger(bound) || bound < 1 || bound > 2 ** 32)
+    if (!Number.isInteger(bound) || bound < 1 || bound > 2 ** 32) {
       throw new RangeError(`the bound must be a whole number from 1 to 2^32, not ${bound}`);
+    }
     return this.uint32() % bound;
   }
 

@@ -58,10 +58,12 @@ interface KeyUse extends KeySpan {
 function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
   let furthest: KeyUse | null = null;
   for (const next of used.toSorted((a, b) => Number(a.start > b.start) - Number(a.start < b.start))) {
-    if (furthest !== null && (furthest.end === null || next.start < furthest.end))
+    if (furthest !== null && (furthest.end === null || next.start < furthest.end)) {
       groups.join(furthest.call, next.call);
-    if (furthest === null || (furthest.end !== null && (next.end === null || next.end > furthest.end)))
+    }
+    if (furthest === null || (furthest.end !== null && (next.end === null || next.end > furthest.end))) {
       furthest = next;
+    }
   }
 }
 
@@ -69,8 +71,9 @@ function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
 function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
-  if (request.type === 'leaseExpire' || request.type in QUEUE_MODELS || request.type in SESSION_MODELS)
+  if (request.type === 'leaseExpire' || request.type in QUEUE_MODELS || request.type in SESSION_MODELS) {
     return throwNotModeled(request.type);
+  }
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : toKeySpan(touchedRangeOf(touch)),
   );

@@ -66,8 +66,9 @@ function resolveLeaseEnds(
     const life = lives.get(lease);
     // This error should be unreachable. The lease had keys, and the replay checker has already found the puts of those
     // keys in the history, so the history mentions the lease.
-    if (life === undefined)
+    if (life === undefined) {
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
+    }
     const end = syntheticLeaseRevoke(lease, life.sinceMs, number);
     const returnMs = returns.earliestAfter(position);
     if (returnMs === Infinity) return { end, position };

@@ -24,17 +24,20 @@ export const IMPORT_MODELS: OperationModels<ImportName> = {
     step(before, batch) {
       const response = { type: 'importBatch', revision: before.revision } as const;
       const { lastImport: last } = before;
-      if (last?.phase !== 'running' || last.id !== batch.id || batch.number > last.batchCount + 1)
+      if (last?.phase !== 'running' || last.id !== batch.id || batch.number > last.batchCount + 1) {
         return REJECTED;
+      }
       if (batch.number <= last.batchCount) return { state: before, response };
       let { records, leases } = before;
-      for (const lease of batch.leases)
+      for (const lease of batch.leases) {
         leases = leases.with(lease.id, { ...lease, deadlineMs: Number.MAX_SAFE_INTEGER });
+      }
       if (batch.records.some(({ lease }) => lease !== NO_LEASE && !leases.has(lease))) return REJECTED;
       for (const record of batch.records) records = records.with(bytesToText(record.key), record);
       for (const key of batch.deletedKeys) records = records.without(bytesToText(key));
-      for (const id of batch.endedLeases)
+      for (const id of batch.endedLeases) {
         if (recordsByLease({ ...before, records }, id).length === 0) leases = leases.without(id);
+      }
       const revision = Math.max(last.revision, ...batch.records.map(({ modRevision }) => modRevision));
       const lastImport = { ...last, batchCount: batch.number, revision };
       return { state: { ...before, records, leases, lastImport }, response };
@@ -46,8 +49,9 @@ export const IMPORT_MODELS: OperationModels<ImportName> = {
     step(before, { id, revision, leaseCount }) {
       const { lastImport: last } = before;
       if (last?.id !== id || last.phase === 'aborted') return REJECTED;
-      if (last.phase === 'finished')
+      if (last.phase === 'finished') {
         return { state: before, response: { type: 'importFinish', revision: before.revision } };
+      }
       if (revision < last.revision || leaseCount !== before.leases.size) return REJECTED;
       const next = revision === 1 ? 2 : Math.max(revision, before.revision + 1) + 1;
       const lastImport = { ...last, phase: 'finished', revision: next - 1 } as const;

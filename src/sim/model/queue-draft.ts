@@ -63,8 +63,9 @@ export class QueueDraft {
 
   /** Puts a key that neither exists, nor existed before the operation. */
   create(key: string, value: Bytes, lease = NO_LEASE, deadlineMs?: number): void {
-    if (!this.#before.records.has(key) && !this.#state.records.has(key))
+    if (!this.#before.records.has(key) && !this.#state.records.has(key)) {
       this.put(key, value, lease, deadlineMs);
+    }
   }
 
   delete(key: string): void {

@@ -27,8 +27,9 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
         dedup !== null &&
         (draft.get(dedup)?.deadlineMs !== undefined || draft.hasJob(queue, draft.text(dedup)));
       const first = isReserved ? parseStoredJobId(draft.text(dedup)) : null;
-      if (first !== null)
+      if (first !== null) {
         return { state: before, response: { type, revision: before.revision, ...first, isDuplicate: true } };
+      }
       const revision = nextRevision(before);
       const ordinal = draft
         .ids(`${queue}item/`)

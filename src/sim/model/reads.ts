@@ -31,8 +31,9 @@ export function read(
   query: GetQuery | ScanQuery,
   size = TXN_PAGE,
 ): GetResult | ScanResult {
-  if (query.type === 'get')
+  if (query.type === 'get') {
     return { type: 'get', records: query.keys.map((key) => findRecord(records, key)) };
+  }
   return firstScanPage(recordsInRange(records, query.range), query, size);
 }
 

@@ -24,12 +24,14 @@ export function stepRequest(
   const session = owned === null || 'code' in owned ? owned : dropAcknowledged(owned, through);
   const state = session === null || 'code' in session ? before : withSession(before, session);
   // An operation on sessions only delivers its acknowledgement, and does not use up its sequence number.
-  if (isOnSessions || session === null)
+  if (isOnSessions || session === null) {
     return { ...stepWithinLimits(state, operation, context), isExecuted: !isOnSessions };
+  }
   if ('code' in session) return rejectRequest(state, session);
   const { acknowledgedThrough } = session;
-  if (sequence <= acknowledgedThrough)
+  if (sequence <= acknowledgedThrough) {
     return rejectRequest(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
+  }
   const stored = storedResponse(session, sequence);
   if (stored === null) return rejectRequest(state, { code: 'WRITE_CANCELED' });
   if (stored !== undefined) return { state, response: stored, isExecuted: false };

@@ -80,8 +80,9 @@ const SHORT_BYTES = 12;
 
 /** Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes. */
 export function bytesToText(bytes: Bytes): string {
-  if (bytes.length > SHORT_BYTES)
+  if (bytes.length > SHORT_BYTES) {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  }
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
   return text;

@@ -101,8 +101,9 @@ function runPush(
   let change = done.state.lastChange;
   for (; change !== null && change !== state.lastChange; change = change.earlier) {
     const { key, before, after } = change;
-    if (run.written.has(key) || (before === null && run.start.records.has(key)))
+    if (run.written.has(key) || (before === null && run.start.records.has(key))) {
       return { code: 'DUPLICATE_KEY' };
+    }
     if (after !== null) run.written.add(key);
   }
   return done;

@@ -82,8 +82,9 @@ export class TracePrinter {
         break;
       }
       case 'restored':
-        if (observation.last.index > 0)
+        if (observation.last.index > 0) {
           this.#printLine(nowMs, `${node} * has a snapshot of ${formatPosition(observation.last)}`);
+        }
         break;
       case 'ended':
         this.#flush(node, turn, nowMs);
@@ -104,9 +105,11 @@ export class TracePrinter {
         this.#addSentMessage(turn, observation.message);
         break;
       case 'applied':
-        if (turn.applied === null)
+        if (turn.applied === null) {
           turn.applied = { from: observation.entry.index, to: observation.entry.index };
-        else turn.applied.to = observation.entry.index;
+        } else {
+          turn.applied.to = observation.entry.index;
+        }
         break;
       case 'turned':
         this.#recordStatus(turn, observation.status);
@@ -128,8 +131,9 @@ export class TracePrinter {
    */
   #addCause(node: MemberId, cause: string, nowMs: number): void {
     const turn = this.#turns.of(node);
-    if (turn.effects.length > 0 || turn.lastSend !== null || turn.applied !== null)
+    if (turn.effects.length > 0 || turn.lastSend !== null || turn.applied !== null) {
       this.#flush(node, turn, nowMs);
+    }
     turn.causes.push(cause);
   }
 
@@ -163,8 +167,9 @@ export class TracePrinter {
     const roleText = describeRole(status);
     if (roleText !== turn.roleText) this.#addEffect(turn, roleText);
     turn.roleText = roleText;
-    if (status.commitIndex > turn.committed)
+    if (status.commitIndex > turn.committed) {
       this.#addEffect(turn, `knows ${status.commitIndex} to be committed`);
+    }
     turn.committed = status.commitIndex;
   }
 

@@ -28,8 +28,9 @@ export class MessageFaultInjector {
     const total = faults.dropped + faults.doubled + faults.delayed + faults.replayed;
     if (total === 0 || !draws.chance(Math.min(100, total))) return UNTOUCHED(frame);
     const decoded = decodePeerFrame(frame, FRAME_LIMITS);
-    if (!decoded.ok || decoded.value.some(({ type }) => type === 'hello' || type === 'reject'))
+    if (!decoded.ok || decoded.value.some(({ type }) => type === 'hello' || type === 'reject')) {
       return UNTOUCHED(frame);
+    }
     const raft = decoded.value.filter(({ type }) => type === 'raft');
     if (raft.length === 0) return UNTOUCHED(frame);
     const others = decoded.value.filter(({ type }) => type !== 'raft');

@@ -167,10 +167,12 @@ export class Network implements SocketNetwork {
     );
     if (inOrder === null) from.releaseBytes(delivery.bytes.length);
     else this.#send(pipe, delivery, inOrder);
-    for (const { delayMs, bytes } of later)
+    for (const { delayMs, bytes } of later) {
       this.#kernel.schedule(delayMs, () => this.#deliverExtraFrame(pipe, bytes));
-    for (const { delayMs, bytes } of replays)
+    }
+    for (const { delayMs, bytes } of replays) {
       this.#kernel.schedule(delayMs, () => this.#redeliverOldFrame(pipe, bytes));
+    }
   }
 
   #scheduleDuplicates(

@@ -146,8 +146,9 @@ export class SimulatedSocket implements DialedSocket {
   releaseBytes(bytes: number): void {
     this.#bytesInFlight -= bytes;
     for (const each of this.#sendCallbacks) each.leftBytes -= bytes;
-    while (this.#sendCallbacks[0] !== undefined && this.#sendCallbacks[0].leftBytes <= 0)
+    while (this.#sendCallbacks[0] !== undefined && this.#sendCallbacks[0].leftBytes <= 0) {
       this.#runNextSendCallback();
+    }
   }
 
   #runNextSendCallback(): void {

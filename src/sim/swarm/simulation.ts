@@ -243,8 +243,9 @@ class Simulation {
       wipe: (node) => this.#wipe(node),
       onRetired: (node) => {
         if (this.#rolledBack.has(node)) this.#endSingleHistoryChecks(`${node.id} retires on an older copy`);
-        if (this.#singleHistory.tolerance === 'intact majority')
+        if (this.#singleHistory.tolerance === 'intact majority') {
           this.#singleHistory.onMajorityLost(this.kernel.now());
+        }
       },
       onRecoveredCluster: () => this.#checkFirstHistory(),
     });
@@ -268,8 +269,9 @@ class Simulation {
         this.#countLifecycleEvent('older copies put back');
         this.#rolledBack.recordRollback(node, member, copy);
         this.#forkTolerant.committedEntries.allowFork();
-        if (this.#recoveries?.hasRetirements(member) === true)
+        if (this.#recoveries?.hasRetirements(member) === true) {
           this.#endSingleHistoryChecks(`the older copy of ${member} has forgotten a recovery`);
+        }
       },
       restart: (node) => node.start(),
       flood: (everyMs) => {
@@ -305,11 +307,13 @@ class Simulation {
       await this.kernel.run(round.untilMs);
     }
     await this.#stopClients();
-    if (this.#plan.zoning !== null)
+    if (this.#plan.zoning !== null) {
       await awaitPlacement(this, this.#singleHistory.archive, () => this.#recheckIntactMajority());
+    }
     const hasRecovered = await this.#checkRecovery();
-    if (!hasRecovered)
+    if (!hasRecovered) {
       await this.#forks.wipeForkedNodesAndWait(this.kernel, (node) => this.#wipeForkedNode(node));
+    }
     await this.#logArchive?.check({ hasRecovered }, (...counted) => this.#countLifecycleEvent(...counted));
     const state = { nodes: this.#members, watchers: this.#clients.watchers, hasRecovered };
     return this.#buildResult(this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
@@ -347,8 +351,9 @@ class Simulation {
       this.#recoveries?.observe(seen);
       this.#forkTolerant.observe(seen, nowMs);
     });
-    if (this.#forkTolerant.creation.bootstrappedClusterCount > 1)
+    if (this.#forkTolerant.creation.bootstrappedClusterCount > 1) {
       this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
+    }
     const isChecked = !isOlder && !this.#isBeyondRaft;
     const checks = this.#checksOf(seen.node);
     const observation = isChecked ? checks.archive.observeAndFillCompacted(seen) : seen;
@@ -439,8 +444,9 @@ class Simulation {
     this.kernel.schedule(settlesMs, () => {
       if (this.#faultPhases !== phase || !this.#recheckIntactMajority()) return;
       // With zones, the voters may change for longer. `awaitPlacement` checks the result.
-      if (this.#plan.zoning === null)
+      if (this.#plan.zoning === null) {
         checkMemberChangesDone(this.#singleHistory.archive.membership, this.kernel.now());
+      }
       this.#singleHistory.liveness.onHealed(
         this.#members.map(({ member }) => member),
         this.kernel.now(),
@@ -458,8 +464,9 @@ class Simulation {
   /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
   #recheckIntactMajority(): boolean {
     if (this.#singleHistory.tolerance !== 'intact majority') return false;
-    if (this.#forkTolerant.creation.bootstrappedClusterCount === 0 || this.#corrupt.hasIntactMajority)
+    if (this.#forkTolerant.creation.bootstrappedClusterCount === 0 || this.#corrupt.hasIntactMajority) {
       return true;
+    }
     this.note(() => 'a majority of the voters has lost its data: the cluster need not serve any more');
     this.#countLifecycleEvent('clusters that lost their majority');
     this.#singleHistory.onMajorityLost(this.kernel.now());
@@ -492,13 +499,14 @@ class Simulation {
     await this.#recoveries?.finish();
     await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_TIMEOUT_MS + 1_000);
     const open = countInFlight(this.#clients);
-    if (open > 0)
+    if (open > 0) {
       throw new InvariantViolation(
         CALL_DEADLINE_INVARIANT,
         null,
         this.kernel.now(),
         `${open} calls are still open`,
       );
+    }
   }
 
   /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
@@ -534,8 +542,9 @@ class Simulation {
   #recordClientOperation(operation: ClientOperation): void {
     this.#singleHistory.record(operation);
     this.#runCheck(() => this.#forkTolerant.views.onResponse(operation, this.kernel.now()));
-    if (operation.type === 'write' && operation.outcome.type === 'ok')
+    if (operation.type === 'write' && operation.outcome.type === 'ok') {
       this.#singleHistory.liveness.onWriteAcknowledged();
+    }
   }
 
   #buildResult({ leases, limitEvents }: FinalStats): RunResult {

@@ -114,10 +114,11 @@ export class BulkClient {
       this.#values += 1;
       return toWriteRequest(generateLargeWrite(this.#draws, `${this.#name}.${this.#values}`, this.#revision));
     }
-    if (kind < 35)
+    if (kind < 35) {
       return toWriteRequest(
         txnOfPuts(this.#generatePuts(0, this.#draws.chance(40) ? await this.#grantLease() : NO_LEASE)),
       );
+    }
     if (kind < 55) return toWriteRequest(deleteStep(this.#randomRange(), this.#draws.chance(30)));
     if (kind < 70) return toWriteRequest(this.#generateDeleteAndPutTxn());
     const level = this.#draws.chance(70) ? 'linearizable' : 'local';

@@ -163,9 +163,10 @@ export class ExpiringKeyWriter {
   async #checkStaysAndDelete(removed: Promised): Promise<boolean> {
     await this.#pauseUntil(removed, 2 * LAST_MOMENT_MS);
     if (!this.#loop.shouldRun) return false;
-    if ((await this.#read()) === null)
+    if ((await this.#read()) === null) {
       // Guarantees: TTL-1, TTL-2
       this.#fail('a key never expires early', 'is gone, although a put removed its time');
+    }
     const target = { start: this.#key, end: null };
     return (
       (await this.#write({ type: 'delete', target, conditions: [], returnPrevious: true })) === 'applied'
@@ -175,8 +176,9 @@ export class ExpiringKeyWriter {
   #checkNotEarly({ sentAt, ttlMs }: Promised): true {
     const nowMs = this.#runtime.now();
     const earlyMs = sentAt + ttlMs - nowMs - this.#parts.world.aheadMs(sentAt, nowMs);
-    if (earlyMs > 0)
+    if (earlyMs > 0) {
       this.#fail('a key never expires early', `of ${ttlMs} ms ended ${earlyMs.toFixed(1)} ms early`);
+    }
     return true;
   }
 
@@ -184,8 +186,9 @@ export class ExpiringKeyWriter {
   #checkRemainingTime({ remainingMs = -1 }: KvRecord, { sentAt, ttlMs }: Promised): void {
     const nowMs = this.#runtime.now();
     const leastMs = Math.max(0, sentAt + ttlMs - nowMs - this.#parts.world.aheadMs(sentAt, nowMs) - 1);
-    if (remainingMs < leastMs || remainingMs > ttlMs)
+    if (remainingMs < leastMs || remainingMs > ttlMs) {
       this.#fail('a key says how long it has left', `says ${remainingMs} ms, not ${leastMs} to ${ttlMs} ms`);
+    }
   }
 
   #fail(invariant: string, detail: string): never {

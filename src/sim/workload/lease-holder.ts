@@ -175,8 +175,9 @@ export class LeaseHolder {
     const key = this.#draws.pick(held.keys);
     const target = { start: key, end: null };
     const remove = { type: 'delete', target, conditions: [], returnPrevious: false } as const;
-    if (!(await this.#writeLeasedKeys(held, this.#draws.chance(70) ? this.#buildPut(key) : remove)))
+    if (!(await this.#writeLeasedKeys(held, this.#draws.chance(70) ? this.#buildPut(key) : remove))) {
       return false;
+    }
     held.keys = held.keys.filter((each) => each !== key);
     return true;
   }
@@ -216,8 +217,9 @@ export class LeaseHolder {
     const query = { type: 'get', keys: KEYS.map((end) => this.#keyWithSuffix(end)) } as const;
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
     const response = await this.#recorder.send(request, CALL_TIMEOUT_MS);
-    if (response?.type !== 'readResponse' || isMetadata(response.result) || response.result.type !== 'get')
+    if (response?.type !== 'readResponse' || isMetadata(response.result) || response.result.type !== 'get') {
       return null;
+    }
     return response.result.records.flatMap((record) => (record === null ? [] : [record.lease]));
   }
 

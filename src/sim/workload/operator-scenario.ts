@@ -74,13 +74,14 @@ export abstract class OperatorScenario extends ScenarioRun {
   ): Promise<void> {
     const deadlineMs = this.kernel.now() + SETTLE_WITHIN_MS;
     while (!holds()) {
-      if (this.kernel.now() > deadlineMs)
+      if (this.kernel.now() > deadlineMs) {
         throw new InvariantViolation(
           'a cluster recovers from its faults',
           null,
           this.kernel.now(),
           'it has not settled',
         );
+      }
       await step();
     }
   }

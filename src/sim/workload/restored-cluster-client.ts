@@ -90,22 +90,30 @@ export class RestoredClusterClient {
   async #checkOldTokenRejected(token: Revision): Promise<void> {
     const { invariant } = this.#parts;
     const written = await this.#write({ ...PUT, fence: { waitQueue: WAIT_QUEUE, token } });
-    if (written?.type === 'writeResponse' && written.response.type !== 'failure')
+    if (written?.type === 'writeResponse' && written.response.type !== 'failure') {
       invariant.failOnAcceptedOldToken(token, 'a write');
+    }
     const response = await this.#read({ type: 'fenceVerify', waitQueue: WAIT_QUEUE, token });
-    if (response?.type === 'readResponse' && response.result.type === 'fenceVerify' && response.result.holds)
+    if (
+      response?.type === 'readResponse' &&
+      response.result.type === 'fenceVerify' &&
+      response.result.holds
+    ) {
       invariant.failOnAcceptedOldToken(token, 'verify');
+    }
   }
 
   async #pollLeases(): Promise<void> {
     const { invariant, aheadMs } = this.#parts;
     const response = await this.#read({ type: 'leaseList', after: null, limit: 1_000 });
-    if (response?.type !== 'readResponse' || response.result.type !== 'leaseList' || response.result.more)
+    if (response?.type !== 'readResponse' || response.result.type !== 'leaseList' || response.result.more) {
       return;
+    }
     const living = new Set(response.result.leases.map(({ id }) => id));
     const sinceMs = this.#restoredAtMs - aheadMs(this.#restoredAtMs, this.#runtime.now());
-    for (const { id, ttlMs } of this.#leases)
+    for (const { id, ttlMs } of this.#leases) {
       if (!living.has(id)) invariant.onLeaseEnded(id, sinceMs + ttlMs);
+    }
     this.#leases = this.#leases.filter(({ id }) => living.has(id));
   }
 
@@ -115,8 +123,9 @@ export class RestoredClusterClient {
     if (response?.type !== 'readResponse' || response.result.type !== 'get') return;
     const { records } = response.result;
     const sinceMs = this.#restoredAtMs - aheadMs(this.#restoredAtMs, this.#runtime.now());
-    for (const [at, saved] of this.#expiringKeys.entries())
+    for (const [at, saved] of this.#expiringKeys.entries()) {
       invariant.onExpiringKeyRead(saved, records[at] ?? null, sinceMs);
+    }
     this.#expiringKeys = this.#expiringKeys.filter((_, at) => records[at] !== null);
   }
 

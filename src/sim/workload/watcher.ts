@@ -170,8 +170,9 @@ export class WatchClient implements WatchHistory {
   }
 
   #onProgress(revision: Revision): void {
-    if (this.#parts.length > 0)
+    if (this.#parts.length > 0) {
       this.#fail(`was notified of progress up to ${revision} in the middle of a revision`);
+    }
     this.notifications.push({ type: 'through', revision });
     this.#next = Math.max(this.#next, revision + 1);
   }
@@ -188,10 +189,11 @@ export class WatchClient implements WatchHistory {
   #onWatchEnded(message: Extract<ServerMessage, { type: 'failed' | 'goodbye' }>): void {
     if (message.type === 'failed' && message.code === 'COMPACTED') {
       const compactRevision = message.details.compactRevision ?? 0;
-      if (compactRevision <= this.#next)
+      if (compactRevision <= this.#next) {
         this.#fail(
           `received the error that ${this.#next} is compacted, but the compact revision is ${compactRevision}`,
         );
+      }
       this.#next = compactRevision;
       this.notifications.push({ type: 'from', revision: compactRevision });
     }

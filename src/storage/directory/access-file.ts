@@ -40,8 +40,9 @@ export function encodeAccessRecord({ pages, ...version }: AccessRecord): Uint8Ar
 
 /** Returns null if the file is corrupt or has another format version. */
 export function decodeAccessRecord(file: Uint8Array): AccessRecord | null {
-  if (verifyChecksumHeader(file, ACCESS_FILE_VERSION).kind !== 'valid' || file.at(-1) !== NEWLINE)
+  if (verifyChecksumHeader(file, ACCESS_FILE_VERSION).kind !== 'valid' || file.at(-1) !== NEWLINE) {
     return null;
+  }
   let end = file.indexOf(NEWLINE, CHECKSUM_HEADER_BYTES);
   const version = parseChecksummedJson(file.subarray(0, end));
   if (!v.is(versionSchema, version)) return null;

@@ -42,8 +42,9 @@ export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolea
 export function describeReplacedDirectory(dirs: readonly LostDirectory[], reason: string): ReplacedDirectory {
   const former = dirs.findLast((each) => each.former !== null)?.former;
   if (former?.genesis === null && former.replaces !== null) return former.replaces;
-  if (former?.retired?.kind === 'superseded')
+  if (former?.retired?.kind === 'superseded') {
     return replacedByRecoveredCluster(former.incarnation, former.retired);
+  }
   return {
     reason,
     incarnation: former?.incarnation ?? null,

@@ -79,10 +79,12 @@ export function classifyDataDirectory(dir: string, names: readonly string[] | nu
   assertNoPendingRestore(dir, names);
   if (names.includes(IDENTITY_FILE)) return 'ours';
   if (names.includes(UNFINISHED_LOST_DIRECTORY)) return 'unfinished quarantine';
-  if (hasSnapshots(names))
+  if (hasSnapshots(names)) {
     throw corruptError(`${dir} has snapshots but its ${IDENTITY_FILE} file is missing`);
-  if (names.includes(PEER_WRITE_COUNTS_FILE))
+  }
+  if (names.includes(PEER_WRITE_COUNTS_FILE)) {
     throw corruptError(`${dir} is missing its ${IDENTITY_FILE} file`);
+  }
   if (filterLostDirectories(names).length > 0) return 'unfinished renewal';
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
   if (unknownFile !== undefined) throw notDataDirectoryError(dir, unknownFile);

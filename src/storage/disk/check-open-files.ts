@@ -51,11 +51,13 @@ export async function checkContents(handle: DirectoryHandle, snapshots: Snapshot
   const slots = await handle.files.read(WATERMARK_FILE);
   const watermark = slots === null ? null : decodeWatermarkFile(slots).newest;
   if (watermark === null) throw dataLossError(`${handle.path}/${WATERMARK_FILE} is missing or corrupt`);
-  if (watermark.writes > 0 && (await handle.inspectLog()).kind === 'empty')
+  if (watermark.writes > 0 && (await handle.inspectLog()).kind === 'empty') {
     throw dataLossError(`the log in ${handle.path} is unexpectedly empty`);
+  }
   for (const manifest of snapshots.manifests) {
-    if (!(await snapshots.isManifestIntact(manifest)))
+    if (!(await snapshots.isManifestIntact(manifest))) {
       throw corruptError(`snapshot ${manifest.id} in ${handle.path} is missing or corrupt`);
+    }
     for (const chunk of new Set([0, manifest.chunks.length - 1])) await snapshots.read(manifest.id, chunk);
   }
 }

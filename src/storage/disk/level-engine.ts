@@ -222,8 +222,9 @@ const LOCK_FAILURE_PATTERN = /(?:Input\/output|I\/O) error$|No locks available$/
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
-  if (code === 'LEVEL_LOCKED' && !LOCK_FAILURE_PATTERN.test(cause.message))
+  if (code === 'LEVEL_LOCKED' && !LOCK_FAILURE_PATTERN.test(cause.message)) {
     return directoryLockedError(location, error);
+  }
   return ioError(`the database ${location} cannot be opened`, cause);
 }
 

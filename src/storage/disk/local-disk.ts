@@ -140,8 +140,9 @@ class LocalDirectory implements DirectoryHandle {
   /** Makes an existing database safe for LevelDB to open: its files are intact, and its write-ahead log is empty. */
   async #verifyAndReplayLog(options: OpenEngineOptions): Promise<void> {
     // Check for LevelDB's CURRENT file first, because a failed open would leave an empty directory behind.
-    if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null)
+    if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null) {
       throw corruptError(`the log in ${this.path} is missing or has no CURRENT file`);
+    }
     await assertNotOpen(this.#log);
     await mkdir(this.#replayDirectory, PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error;

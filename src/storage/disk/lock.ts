@@ -83,8 +83,9 @@ async function lockViaSymlink(scratch: string, lock: string): Promise<() => Prom
     };
   } catch (error) {
     await cleanUp();
-    if (QuorateError.is(error) && error.code === 'DATA_LOCKED')
+    if (QuorateError.is(error) && error.code === 'DATA_LOCKED') {
       throw directoryLockedError(path.dirname(path.dirname(lock)), error);
+    }
     throw error;
   }
 }

@@ -23,7 +23,8 @@ export function throwOrWarnOnCorruption(
   onHarmlessCorruption: OpenEngineOptions['onHarmlessCorruption'],
 ): void {
   const where = `${LOG_DIRECTORY}/${corruption.file}, at byte ${corruption.offset}: ${corruption.what}`;
-  if (onHarmlessCorruption === undefined || !isBloomFilterCorruption(corruption))
+  if (onHarmlessCorruption === undefined || !isBloomFilterCorruption(corruption)) {
     throw corruptError(`the log in ${dir} cannot be used: ${where}`);
+  }
   onHarmlessCorruption(`${where}; ignored, because filter blocks are not used`);
 }

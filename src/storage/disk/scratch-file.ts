@@ -175,8 +175,9 @@ export class ScratchFile implements ColdBlockStore {
     if (!this.canShrink) return;
     for (let cut = 0, moved = 0; cut < MAX_SLOTS_CUT && moved < MAX_SLOTS_MOVED && this.canShrink; cut += 1) {
       const last = this.#slots.at(-1);
-      if (typeof last === 'number') this.#cutFreeSlot(last);
-      else if (last !== undefined) {
+      if (typeof last === 'number') {
+        this.#cutFreeSlot(last);
+      } else if (last !== undefined) {
         this.#moveLastSlot(last);
         moved += 1;
       }

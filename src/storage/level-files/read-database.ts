@@ -82,12 +82,13 @@ export async function findDatabaseCorruption(files: DatabaseFiles): Promise<File
 function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileCorruption[] {
   const missing = missingTables(files, live).map((file) => ({ file, offset: 0, what: MISSING }));
   const logs = liveLogs(files, live);
-  if (logs.length > 0 && !logs.includes(firstLogName(live)))
+  if (logs.length > 0 && !logs.includes(firstLogName(live))) {
     missing.push({
       file: firstLogName(live),
       offset: 0,
       what: 'it is missing, or the MANIFEST is truncated',
     });
+  }
   return missing;
 }
 
@@ -103,9 +104,11 @@ export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<Fil
   const file = firstLogName(live);
   const content = await files.read(file);
   if (content === null) return { file, offset: 0, what: MISSING };
-  for (const part of readLogFile(content))
-    if (part.kind === 'corrupt' || (part.kind === 'torn' && part.offset === 0))
+  for (const part of readLogFile(content)) {
+    if (part.kind === 'corrupt' || (part.kind === 'torn' && part.offset === 0)) {
       return { file, offset: part.offset, what: part.kind === 'torn' ? 'it is truncated' : part.what };
+    }
+  }
   const newest = Math.max(...live.tables);
   const isNewest = (name: string): boolean => TABLE_NAME.test(name) && Number.parseInt(name, 10) === newest;
   return await findCorruptTable(files, files.names.filter(isNewest));

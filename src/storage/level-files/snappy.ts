@@ -16,16 +16,19 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
     const kind = tag & 3;
     const size =
       kind === 0 ? literalLength(tag >> 2, input) : kind === 1 ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;
-    if (at + size > length)
+    if (at + size > length) {
       throw new MalformedBytesError('a compressed block is longer than its declared length');
-    if (kind === 0) output.set(input.bytes(size), at);
-    else
+    }
+    if (kind === 0) {
+      output.set(input.bytes(size), at);
+    } else {
       copyBackReference(
         output,
         at,
         kind === 1 ? (tag >> 5) * 256 + input.byte() : input.littleEndianUint(kind === 2 ? 2 : 4),
         size,
       );
+    }
     at += size;
   }
   if (at < length) throw new MalformedBytesError('a compressed block is shorter than its declared length');
@@ -42,7 +45,8 @@ function literalLength(tag: number, input: ByteCursor): number {
 
 /** Copies byte by byte, because source and target may overlap. */
 function copyBackReference(output: Uint8Array, at: number, distance: number, size: number): void {
-  if (distance === 0 || distance > at)
+  if (distance === 0 || distance > at) {
     throw new MalformedBytesError('invalid copy offset in compressed block');
+  }
   for (let target = at; target < at + size; target += 1) output[target] = output[target - distance] ?? 0;
 }

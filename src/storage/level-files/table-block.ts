@@ -64,8 +64,9 @@ function parseRecords(content: Uint8Array, records: TableBlock['records'][number
     const shared = cursor.varint();
     const rest = cursor.varint();
     const valueBytes = cursor.varint();
-    if (shared > key.length)
+    if (shared > key.length) {
       throw new MalformedBytesError('shared key prefix is longer than the previous key');
+    }
     key = Buffer.concat([key.subarray(0, shared), cursor.bytes(rest)]);
     records.push([key, cursor.bytes(valueBytes)]);
   }

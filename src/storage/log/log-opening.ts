@@ -65,8 +65,9 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
 
   const rejection = findRecoveryError({ slots, state: found, scan, start });
   if (rejection !== null) throw rejection;
-  if (slots?.unreadable === 1)
+  if (slots?.unreadable === 1) {
     options.warn('one watermark file slot is unreadable; using the redundant slot');
+  }
 
   const log: LogOnDisk = {
     engine,
@@ -121,8 +122,9 @@ async function readStoredState(
   start: ChainPoint,
 ): Promise<{ readonly found: DecodedState; readonly stored: StateRecord }> {
   const found = await readState(engine);
-  if (found.kind === 'unsupported')
+  if (found.kind === 'unsupported') {
     throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
+  }
   return { found, stored: found.kind === 'valid' ? found.state : initialStateRecord(start) };
 }
 
@@ -130,8 +132,9 @@ async function readWatermarkFile(files: FileEngine): Promise<WatermarkSlots | nu
   const file = await files.read(WATERMARK_FILE);
   if (file === null) return null;
   const slots = decodeWatermarkFile(file);
-  if (slots.unsupported !== null)
+  if (slots.unsupported !== null) {
     throw unsupportedFormatError('the watermark file', slots.unsupported, WATERMARK_VERSION);
+  }
   return slots;
 }
 
@@ -205,8 +208,9 @@ async function findSnapshotAheadOfLog(
     warn(`snapshot ${id} is corrupt`);
     snapshots.markCorrupt(manifest);
   }
-  if (log.base.index > 0)
+  if (log.base.index > 0) {
     throw snapshots.readError ?? dataLossError('the base snapshot for the log is missing');
+  }
   return null;
 }
 

@@ -170,8 +170,9 @@ export class LogReader {
 
 function decodeBlockOrThrow(record: EngineRecord, index: LogIndex): LogBlock {
   const decoded = decodeBlock(record.value);
-  if (decoded.kind === 'unsupported')
+  if (decoded.kind === 'unsupported') {
     throw unsupportedFormatError('a log block', decoded.version, BLOCK_VERSION);
+  }
   if (decoded.kind === 'corrupt' || !matchesKey(decoded.block, record)) {
     throw corruptError(`the log block for index ${index} failed verification`);
   }

@@ -95,15 +95,17 @@ class LogScanner {
    */
   #scanStateRecord(record: EngineRecord): ScanStopReason | null {
     const found = decodeStateRecord(record);
-    if (found.kind === 'unsupported')
+    if (found.kind === 'unsupported') {
       throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
+    }
     if (found.kind !== 'valid') {
       return corruptionStopReason(`the hard state record after index ${this.end.index} failed verification`);
     }
     const { writes, end } = found.state;
     if (end.index > this.end.index) return this.#missingEntriesReason(end.index);
-    if (!isSameChainPoint(end, this.end))
+    if (!isSameChainPoint(end, this.end)) {
       return corruptionStopReason(`the log up to index ${end.index} has a hash mismatch`);
+    }
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
@@ -116,13 +118,16 @@ class LogScanner {
 
   #scanBlock(first: LogIndex, value: Uint8Array): ScanStopReason | null {
     const decoded = decodeBlock(value);
-    if (decoded.kind === 'unsupported')
+    if (decoded.kind === 'unsupported') {
       throw unsupportedFormatError('a log block', decoded.version, BLOCK_VERSION);
-    if (decoded.kind === 'corrupt')
+    }
+    if (decoded.kind === 'corrupt') {
       return corruptionStopReason(`the block at index ${first} failed verification`);
+    }
     const { block } = decoded;
-    if (block.previous.index + 1 !== first)
+    if (block.previous.index + 1 !== first) {
       return corruptionStopReason(`the block at index ${first} is out of order`);
+    }
     if (first > this.end.index + 1) return this.#missingEntriesReason(first - 1);
     if (!isSameChainPoint(block.previous, this.end)) {
       return corruptionStopReason(`the block at index ${first} breaks the hash chain`);

@@ -219,8 +219,9 @@ export class DurableLog implements LogStore {
       const { bytes, verifiedTo, hasMore, corruptAt } = checked;
       const next = { after: verifiedTo, deleteEpoch };
       // Report no corruption if a batch deleted blocks during the check: those blocks would look as if they were lost.
-      if (deleteEpoch % 2 === 1 || this.#deleteEpoch !== deleteEpoch)
+      if (deleteEpoch % 2 === 1 || this.#deleteEpoch !== deleteEpoch) {
         return done(null, { bytes, next, corruptAt: null });
+      }
       done(null, { bytes, next: hasMore ? next : null, corruptAt });
     });
   }

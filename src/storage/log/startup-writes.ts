@@ -65,8 +65,9 @@ export async function writeWatermark(
   watermark: Watermark | null,
   { writes, end }: Pick<StateRecord, 'writes' | 'end'>,
 ): Promise<Watermark> {
-  if (watermark !== null && watermark.writes === writes && watermark.end.index === end.index)
+  if (watermark !== null && watermark.writes === writes && watermark.end.index === end.index) {
     return watermark;
+  }
   const next: Watermark = { sequence: (watermark?.sequence ?? 0) + 1, writes, end };
   await new Promise<void>((resolve, reject) => {
     files.overwrite(WATERMARK_FILE, slotOffset(next), encodeSlot(next), (error) => {

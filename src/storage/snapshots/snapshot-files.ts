@@ -99,9 +99,11 @@ export class SnapshotFiles implements SnapshotStore {
     if (isNeeded || this.#options.hadSnapshots) {
       const names = new Set(await this.#options.directory.list());
       for (const id of new Set([...names].map(snapshotIdFromFileName))) {
-        if (id !== null && names.has(snapshotManifestPath(id)))
+        if (id !== null && names.has(snapshotManifestPath(id))) {
           await this.#loadManifest(id, names.has(snapshotDataPath(id)));
-        else if (id !== null) this.#unfinished.add(id);
+        } else if (id !== null) {
+          this.#unfinished.add(id);
+        }
       }
     }
     this.#isLoaded = true;
@@ -199,11 +201,15 @@ export class SnapshotFiles implements SnapshotStore {
     const manifest = record === null ? null : decodeManifest(record, this.chunkBytes);
     const isValid = manifest !== null && manifest.id === id;
     if (!isValid || !hasData) this.#hasLostSnapshot = true;
-    if (!isValid) warn(`the manifest of snapshot ${id} is corrupt`);
-    else if (!hasData) warn(`the data file for snapshot ${id} is missing`);
-    else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId))
+    if (!isValid) {
+      warn(`the manifest of snapshot ${id} is corrupt`);
+    } else if (!hasData) {
+      warn(`the data file for snapshot ${id} is missing`);
+    } else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId)) {
       warn(`snapshot ${id} belongs to another cluster`);
-    else this.#addManifest(manifest);
+    } else {
+      this.#addManifest(manifest);
+    }
   }
 
   /**
@@ -268,8 +274,9 @@ export class SnapshotFiles implements SnapshotStore {
   /** Counts the chunks before the first one that is missing or corrupt. */
   async #countValidChunks(manifest: SnapshotManifest): Promise<number> {
     let count = 0;
-    while (count < manifest.chunks.length && (await this.#readValidChunk(manifest, count)) !== null)
+    while (count < manifest.chunks.length && (await this.#readValidChunk(manifest, count)) !== null) {
       count += 1;
+    }
     return count;
   }
 
@@ -320,8 +327,9 @@ class LocalSnapshotWriter implements SnapshotWriter {
       'only the last chunk of a snapshot may be shorter than chunkBytes',
     );
     const crcs: number[] = [];
-    for (let at = 0; at < chunks.length; at += chunkBytes)
+    for (let at = 0; at < chunks.length; at += chunkBytes) {
       crcs.push(crc32(chunks.subarray(at, at + chunkBytes)));
+    }
     file.write(this.#chunks.length, chunks, (error) => {
       if (error === null) {
         this.#chunks.push(...crcs);

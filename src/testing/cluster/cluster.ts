@@ -62,8 +62,9 @@ export class Cluster<M extends Member> {
     const nodes = new Set<unknown>([...this.#nodes.values()].flatMap((node) => [node, node.id]));
     return async function () {
       checkNoOptions(arguments[0]);
-      if ([arguments[0]].flat().some((node) => nodes.has(node)))
+      if ([arguments[0]].flat().some((node) => nodes.has(node))) {
         throw invalidArgumentError('this method applies to the whole cluster, and does not accept a node');
+      }
       return await call();
     };
   }
@@ -101,8 +102,9 @@ export class Cluster<M extends Member> {
 
   #throwIfFailed(): void {
     for (const { id, failure } of this.#members) {
-      if (failure !== null)
+      if (failure !== null) {
         throw new QuorateError(failure.code, `${id} has failed: ${failure.message}`, { cause: failure });
+      }
     }
   }
 

@@ -33,12 +33,15 @@ export function checkOptions(
   requireObject(`the argument of ${caller}`, options, example);
   const { nodes = sizes[0], settings = {}, image } = options;
   const unknown = Object.keys(options).find((key) => !keys.some((known) => known === key));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw optionError(`unknown option "${unknown}" for ${caller}; allowed: ${keys.join(', ')}`, example);
-  if (!sizes.some((size) => size === nodes))
+  }
+  if (!sizes.some((size) => size === nodes)) {
     throw optionError(`nodes is ${inspect(nodes)}; allowed: ${sizes.join(', ')}`, example);
-  if (image !== undefined && (typeof image !== 'string' || image === ''))
+  }
+  if (image !== undefined && (typeof image !== 'string' || image === '')) {
     throw optionError(`image is ${inspect(image)}; allowed: an image name`, "for example 'quorate:latest'");
+  }
   requireObject('settings', settings, example);
   const reserved = [...RESERVED_SETTINGS, 'port'].find((key) => key in settings);
   if (reserved !== undefined) {
@@ -52,8 +55,9 @@ export function checkOptions(
 }
 
 function requireObject(name: string, value: unknown, hint: string): void {
-  if (Object.prototype.toString.call(value) !== '[object Object]')
+  if (Object.prototype.toString.call(value) !== '[object Object]') {
     throw optionError(`${name} is ${inspect(value)}; allowed: an object`, hint);
+  }
 }
 
 function optionError(message: string, hint: string): QuorateError {

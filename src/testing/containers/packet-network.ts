@@ -52,9 +52,11 @@ export class PacketNetwork {
 
   /** Sets every link between nodes: open if `hears` returns true, otherwise closed. */
   async shape(hears: Reachability): Promise<void> {
-    for (const host of this.#hosts.values())
-      for (const from of this.#peersOf(host))
+    for (const host of this.#hosts.values()) {
+      for (const from of this.#peersOf(host)) {
         host.conditions.set(from.id, hears(host.id, from.id) ? PASS : DROP);
+      }
+    }
     await this.#apply([...this.#hosts.values()]);
   }
 
@@ -117,8 +119,9 @@ export class PacketNetwork {
 
   /** Isolates clients from exactly these nodes. */
   async isolateClients(nodes: readonly NodeName[]): Promise<void> {
-    for (const host of this.#hosts.values())
+    for (const host of this.#hosts.values()) {
       host.clientLoss = nodes.some(({ id }) => id === host.id) ? 'everything' : 'nothing';
+    }
     await this.#apply([...this.#hosts.values()]);
   }
 

@@ -183,8 +183,9 @@ export class Listener {
       this.#server.listen({ host, port }, resolve);
     });
     const bound = this.#server.address();
-    if (bound === null || typeof bound === 'string')
+    if (bound === null || typeof bound === 'string') {
       throw new Error('the listener is bound but has no TCP address');
+    }
     this.#address = { host: bound.address, port: bound.port };
     // Once the port is open, server errors come from accept(2), for example when file descriptors run out. Such an
     // error affects only one incoming connection, so count it and keep listening.
@@ -447,8 +448,9 @@ export class Listener {
   }
 
   #checkWebSocketCapacity(): HttpRejection | null {
-    if (this.#closing !== null)
+    if (this.#closing !== null) {
       return { status: 503, code: 'OVERLOADED', message: 'this node is stopping; use another node' };
+    }
     if (this.#webSockets.size < this.#maxWebSockets) return null;
     this.#webSocketsOverLimit += 1;
     const limit = this.#maxWebSockets < this.#options.maxConnections ? 'open files' : 'maxConnections';
@@ -470,12 +472,14 @@ export class Listener {
       checkRequestHeaders(request.headers, this.#options, request.method) ??
       this.#options.reject?.(request, 'response') ??
       null;
-    if (rejection !== null) this.#rejected += 1;
-    else if (
+    if (rejection !== null) {
+      this.#rejected += 1;
+    } else if (
       !this.#chunkGuard.identified.has(request.socket) &&
       this.#options.isAnonymous?.(request) !== true
-    )
+    ) {
       this.#chunkGuard.identified.add(request.socket);
+    }
     return rejection;
   }
 

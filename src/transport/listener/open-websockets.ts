@@ -124,8 +124,9 @@ export class OpenWebSockets {
 
   /** Destroys the oldest WebSockets, so that at most `keeping` remain. */
   terminateOldest(keeping = 0): void {
-    for (const socket of [...this.#sockets.keys()].slice(0, Math.max(0, this.size - keeping)))
+    for (const socket of [...this.#sockets.keys()].slice(0, Math.max(0, this.size - keeping))) {
       socket.terminate();
+    }
   }
 
   #terminateAfter(webSocket: WebSocket, delayMs: number): void {

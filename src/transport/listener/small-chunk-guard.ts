@@ -56,8 +56,9 @@ export class SmallChunkGuard {
   /** Counts the pieces that the HTTP/1.1 parser reads. Call it after the HTTP server has taken the connection. */
   monitorHttpParser(socket: Duplex): void {
     const reject = (): void => {
-      if (this.#options.isResponsePending(socket) && !socket.destroyed)
+      if (this.#options.isResponsePending(socket) && !socket.destroyed) {
         socket.write(formatRawRejection(SMALL_CHUNKS));
+      }
       this.#dropAbusiveConnection(socket);
       abortRequestAndSkipBody(socket);
     };

@@ -113,12 +113,15 @@ export class JoinRequester {
     const decoded = isBytes(data) ? decodePeerFrame(data, this.#options) : null;
     const [message] = decoded?.ok === true ? decoded.value : [];
     socket.close(CLOSE_GOING_AWAY);
-    if (message?.type === 'admitted')
+    if (message?.type === 'admitted') {
       this.#handlers.onAdmitted(message.genesis, message.membership, message.index, message.clients);
-    if (message?.type === 'outline' || message?.type === 'forked')
+    }
+    if (message?.type === 'outline' || message?.type === 'forked') {
       this.#handlers.onHistoryReport(peer, message);
-    if (message?.type === 'recoveredCluster' && address !== null)
+    }
+    if (message?.type === 'recoveredCluster' && address !== null) {
       this.#handlers.onRecoveredCluster(address, message.genesis);
+    }
     if (message?.type === 'reject') this.#handlers.onRejected(peer, message.message, message.code);
   }
 }

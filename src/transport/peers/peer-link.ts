@@ -217,8 +217,9 @@ export class PeerLink {
     const messages = decoded.value;
     // Reject empty frames. Otherwise a sender could use them to keep resetting the handshake timeout.
     if (messages.length === 0) return this.#closeAsInvalid('empty frame');
-    if (arrival === 'in pieces' && messages.some(isPiece))
+    if (arrival === 'in pieces' && messages.some(isPiece)) {
       return this.#closeAsInvalid('a nested frame fragment');
+    }
     let at = 0;
     while (!this.isUp) {
       const message = messages[at];
@@ -240,14 +241,19 @@ export class PeerLink {
 
   #onHandshakeMessage(message: PeerMessage): 'continue' | 'ended' {
     const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialed === null;
-    if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
-    else if (isUnidentified && message.type === 'joinRequest')
+    if (message.type === 'reject' && !isUnidentified) {
+      this.#onRejectedByPeer(message);
+    } else if (isUnidentified && message.type === 'joinRequest') {
       this.#respondAndClose(this.#owner.handleJoinRequest(this, message));
-    else if (isUnidentified && message.type === 'peerStatus')
+    } else if (isUnidentified && message.type === 'peerStatus') {
       this.#respondAndClose(this.#owner.handlePeerStatus(this, message));
-    else if (this.#phase.name === 'greeting' && message.type === 'hello') this.#onHello(message);
-    else if (this.#phase.name === 'confirming' && message.type !== 'hello') this.#becomeUp(this.#phase.hello);
-    else this.#closeAsInvalid(`unexpected ${message.type} message in state ${this.#phase.name}`);
+    } else if (this.#phase.name === 'greeting' && message.type === 'hello') {
+      this.#onHello(message);
+    } else if (this.#phase.name === 'confirming' && message.type !== 'hello') {
+      this.#becomeUp(this.#phase.hello);
+    } else {
+      this.#closeAsInvalid(`unexpected ${message.type} message in state ${this.#phase.name}`);
+    }
     return this.#hasEnded() ? 'ended' : 'continue';
   }
 
@@ -297,9 +303,11 @@ export class PeerLink {
 
   #onPiece(piece: FrameFragment): void {
     const frame = this.#partial.add(piece);
-    if (frame === 'too large' || frame === 'too fragmented')
+    if (frame === 'too large' || frame === 'too fragmented') {
       this.#closeAsInvalid(`multipart frame is ${frame}`);
-    else if (frame !== 'incomplete') this.#decodeAndHandleFrame(frame, 'in pieces');
+    } else if (frame !== 'incomplete') {
+      this.#decodeAndHandleFrame(frame, 'in pieces');
+    }
   }
 
   #onRejectedByPeer(rejection: RejectMessage): void {
@@ -335,8 +343,9 @@ export class PeerLink {
 
   #sendFrame(messages: readonly PeerMessage[]): void {
     const frame = encodeTransientPeerFrame(messages);
-    if (frame.length <= MAX_UNFRAGMENTED_FRAME_BYTES)
+    if (frame.length <= MAX_UNFRAGMENTED_FRAME_BYTES) {
       return this.#sendEncoded(copyFrame(frame), messages.length);
+    }
     for (const piece of splitFrame(frame).map(encodeFragment)) this.#sendEncoded(piece, 1);
   }
 

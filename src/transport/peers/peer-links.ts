@@ -104,15 +104,17 @@ export class PeerLinks {
       if (id !== options.self.nodeId) this.#slots.set(id, this.#createPeerState(id, found.get(id) ?? []));
     }
     for (const id of options.members === undefined ? options.self.voters : []) {
-      if (id !== options.self.nodeId && !this.#slots.has(id))
+      if (id !== options.self.nodeId && !this.#slots.has(id)) {
         throw new Error(`no address for the voter ${id}`);
+      }
     }
   }
 
   /** Dials the peers whose node id is larger than this node's. The other peers dial this node (see `accept`). */
   start(): void {
-    if (this.#state !== 'new')
+    if (this.#state !== 'new') {
       throw new Error(`cannot start the peer links: they are already ${this.#state}`);
+    }
     this.#state = 'running';
     for (const slot of this.#slots.values()) slot.dialer?.start();
     this.#scheduleTick(1);
@@ -409,8 +411,9 @@ export class PeerLinks {
   warn(raw: LinkWarning): void {
     const warning = sanitizeWarning(raw);
     const slot = raw.peer === null ? undefined : this.#slots.get(raw.peer);
-    if (slot !== undefined && (raw.kind === 'rejected' || raw.kind === 'rejectedByPeer'))
+    if (slot !== undefined && (raw.kind === 'rejected' || raw.kind === 'rejectedByPeer')) {
       slot.rejected = { at: this.#clock.now(), warning };
+    }
     if (this.#state === 'closed' || !this.#warnings.shouldReport(warning, this.#clock.now())) return;
     this.#handlers.onWarning(warning);
   }

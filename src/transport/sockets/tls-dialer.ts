@@ -48,8 +48,9 @@ export class TlsDialer {
    * Closes connections whose certificate is no longer accepted. Call this after the CA or the revocation list changed.
    */
   recheckCertificates(): void {
-    for (const [socket, shown] of this.#chains)
+    for (const [socket, shown] of this.#chains) {
       if (this.#certificateError(shown) !== undefined) socket.terminate();
+    }
   }
 
   #certificateError(chain: readonly X509Certificate[]): Error | undefined {

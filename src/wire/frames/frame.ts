@@ -75,8 +75,9 @@ export function tryDecode<T>(read: () => T): DecodeResult<T> {
   try {
     return { ok: true, value: read() };
   } catch (error) {
-    if (error instanceof InvalidFrameError || error instanceof SchemaMismatchError)
+    if (error instanceof InvalidFrameError || error instanceof SchemaMismatchError) {
       return { ok: false, reason: error.message };
+    }
     throw error;
   }
 }

@@ -41,8 +41,9 @@ export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<n
     read: (from) => {
       const wire = from.read();
       const value = typeof wire === 'bigint' ? Number(wire) : wire;
-      if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max)
+      if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) {
         return value;
+      }
       return throwMismatch(`an integer from ${min} to ${max}`, wire);
     },
   };

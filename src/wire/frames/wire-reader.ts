@@ -102,8 +102,9 @@ export class WireReader {
       return 0;
     }
     this.#elements += length;
-    if (this.#elements > this.#maxElements)
+    if (this.#elements > this.#maxElements) {
       throw new InvalidFrameError(`more than ${this.#maxElements} elements`);
+    }
     if (this.#depth >= MAX_DEPTH) throw new InvalidFrameError(`nested deeper than ${MAX_DEPTH}`);
     this.#depth += 1;
     return length;

@@ -37,8 +37,9 @@ export function encodeMembership(membership: Membership): Uint8Array {
   const bytes: number[] = [];
   for (const ids of [voters, outgoing, learners]) writeStringList(bytes, ids.length, ids);
   if (roster === undefined) {
-    if (invited.length > 0 || level !== undefined || placement !== undefined || registrations.length > 0)
+    if (invited.length > 0 || level !== undefined || placement !== undefined || registrations.length > 0) {
       throw new Error('invitations, feature level, placement and registrations require a member list');
+    }
     return Uint8Array.from(bytes);
   }
   const texts = roster.flatMap(({ id, address }) => [id, address]);
@@ -112,8 +113,9 @@ function writeStringList(bytes: number[], count: number, texts: readonly string[
 
 function writeText(bytes: number[], text: string): void {
   const encoded = encoder.encode(text);
-  if (encoded.length === 0 || encoded.length > 0xff)
+  if (encoded.length === 0 || encoded.length > 0xff) {
     throw new Error(`a name in a membership entry must have 1 to 255 bytes, not ${encoded.length}`);
+  }
   bytes.push(encoded.length, ...encoded);
 }
 

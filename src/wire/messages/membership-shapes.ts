@@ -95,8 +95,9 @@ export const membership: Shape<Membership> = {
   },
   read: (from) => {
     const length = from.enterList();
-    if (length !== 3 && (length < 5 || length > 8))
+    if (length !== 3 && (length < 5 || length > 8)) {
       throw new SchemaMismatchError('invalid membership: unexpected number of fields');
+    }
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
     const listed =
       length === 3
@@ -115,8 +116,9 @@ function withZones(value: Membership, { zones, placement }: ReturnType<typeof zo
   const { roster: addresses = [] } = value;
   const records = addresses.map(({ id, address }, at) => memberRecord(id, address, zones[at] ?? null));
   const zoned = { ...value, roster: records, ...(placement === null ? {} : { placement }) };
-  if (zones.length !== addresses.length || !usesZones(zoned))
+  if (zones.length !== addresses.length || !usesZones(zoned)) {
     throw new SchemaMismatchError('invalid membership: zone list is empty or does not match the member list');
+  }
   return zoned;
 }
 

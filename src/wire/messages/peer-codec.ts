@@ -179,8 +179,9 @@ const genesis: Shape<Genesis> = {
       clusterName: name.read(from),
       voters: initialMembers.read(from),
     };
-    if (length === 5 && nullable(recoveryOrigin).read(from) !== null)
+    if (length === 5 && nullable(recoveryOrigin).read(from) !== null) {
       throw new SchemaMismatchError('a recovered cluster cannot have initial access rules');
+    }
     const value = {
       ...bootstrapping,
       ...(length === 4 ? { recoveryOrigin: recoveryOrigin.read(from) } : {}),
@@ -208,8 +209,9 @@ const settings: Shape<Readonly<Record<string, string>>> = {
     ),
   read: (from) => {
     const pairs = settingPairs.read(from);
-    if (!isAscending(pairs.map(({ setting }) => setting)))
+    if (!isAscending(pairs.map(({ setting }) => setting))) {
       throw new SchemaMismatchError('settings are not in order');
+    }
     return Object.fromEntries(pairs.map(({ setting, printed }) => [setting, printed]));
   },
 };
@@ -268,8 +270,9 @@ function internedPrincipalShape(): Shape<Principal> {
       const wire = from.read();
       const known = typeof wire === 'number' ? named[wire] : undefined;
       if (known !== undefined) return known;
-      if (typeof wire !== 'string' || !isPrincipal(wire) || indexes.has(wire))
+      if (typeof wire !== 'string' || !isPrincipal(wire) || indexes.has(wire)) {
         return throwMismatch('a principal', wire);
+      }
       add(wire);
       return wire;
     },

@@ -158,10 +158,11 @@ const historical = { tag: 3, fields: { revision: count, read: getOrScan, filter 
 /** Decodes a transaction that only reads. */
 export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
   const decoded = decodeOperation(encoded, NO_SIZE_LIMITS);
-  if (!decoded.ok)
+  if (!decoded.ok) {
     throw new SchemaMismatchError(decoded.message, {
       cause: new QuorateError(decoded.code, decoded.message),
     });
+  }
   if (decoded.value.type === 'txn' && isReadOnly(decoded.value)) return decoded.value;
   throw new SchemaMismatchError('expected a read-only transaction');
 }
@@ -350,8 +351,9 @@ function buildResponseShapes(isWanted: (spec: object) => boolean): ResponseShape
   const cases: Record<string, object> = {};
   for (const [type, spec] of Object.entries(SPECS)) {
     const fields: Record<string, object> = { revision: count };
-    for (const [field, fieldType] of Object.entries(spec.response))
+    for (const [field, fieldType] of Object.entries(spec.response)) {
       fields[field] = RESPONSE_FIELDS[fieldType];
+    }
     if (isWanted(spec)) cases[type] = { tag: spec.tag < TAG_FAILURE ? spec.tag : spec.tag + 1, fields };
   }
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both are derived from the same fields

@@ -76,8 +76,9 @@ export class DnsLookupQueue {
   #getOrCreateHostState(key: string): HostLookupState {
     const known = this.#names.get(key);
     if (known !== undefined) return known;
-    if (this.#names.size >= MAX_NAMES)
+    if (this.#names.size >= MAX_NAMES) {
       for (const [each, { running }] of this.#names) if (running === null) this.#names.delete(each);
+    }
     const name: HostLookupState = { addresses: [], hasTimedOut: false, running: null };
     this.#names.set(key, name);
     return name;

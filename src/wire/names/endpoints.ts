@@ -48,12 +48,14 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
   const list = scheme === undefined ? url : url.slice(scheme.length);
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
-  if (other !== undefined)
+  if (other !== undefined) {
     throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
-  if (/[@?=]/u.test(list))
+  }
+  if (/[@?=]/u.test(list)) {
     throw invalidArgumentError(
       `URL parameters are not supported; specify credentials as ${SCHEME}NAME:PASSWORD@HOST`,
     );
+  }
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const [, address = part.trim(), path = ''] = WITH_PATH.exec(part.trim()) ?? [];

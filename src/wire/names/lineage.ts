@@ -15,8 +15,9 @@ export function compareLineage(
   ours: Lineage,
   other: Lineage,
 ): 'same' | 'recoveredCluster' | 'replaced' | 'unrelated' {
-  if (ours.clusterId === null || other.clusterId === null || ours.clusterId === other.clusterId)
+  if (ours.clusterId === null || other.clusterId === null || ours.clusterId === other.clusterId) {
     return 'same';
+  }
   if (ours.originalClusters.includes(other.clusterId)) return 'replaced';
   return other.originalClusters.includes(ours.clusterId) ? 'recoveredCluster' : 'unrelated';
 }

@@ -53,12 +53,14 @@ export function decodeOperationWithAck(
   from = 0,
   end: number = bytes.length,
 ): DecodeOutcome<OperationWithAck> {
-  if (bytes[from] !== FORMAT || from === end)
+  if (bytes[from] !== FORMAT || from === end) {
     return withAckDistance(null, readOperation(new ByteReader(bytes, from, end), limits));
+  }
   if (from + HEADER_BYTES > end) return decodeFailure('INVALID_ARGUMENT', 'an acknowledgement is truncated');
   const ackDistance = 256 * (bytes[from + 1] ?? 0) + (bytes[from + 2] ?? 0);
-  if (ackDistance === 0)
+  if (ackDistance === 0) {
     return decodeFailure('INVALID_ARGUMENT', 'a request cannot acknowledge its own response');
+  }
   return withAckDistance(ackDistance, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
 }
 

@@ -27,8 +27,9 @@ export const FLAG_TTL = 128;
 export const FLAG_SHARED = 16;
 
 const TYPE_OF_TAG: (OpName | undefined)[] = [];
-for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS))
+for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS)) {
   TYPE_OF_TAG[OPS[type].tag] = type;
+}
 
 export function operationTypeFromTag(tag: number): OpName | undefined {
   return TYPE_OF_TAG[tag];

@@ -92,8 +92,9 @@ export function readOperation(
   outer?: TxnDecodeBudget,
 ): DecodeOutcome<Operation> {
   const format = reader.byte();
-  if (format !== OPERATION_FORMAT)
+  if (format !== OPERATION_FORMAT) {
     return decodeFailure('INVALID_ARGUMENT', `unknown operation format ${format}`);
+  }
   const tag = reader.byte();
   const type = operationTypeFromTag(tag);
   if (type === undefined) return decodeFailure('INVALID_ARGUMENT', `unknown operation kind ${tag}`);

@@ -223,8 +223,9 @@ function readRevisionFilteredQuery(source: TxnDecodeContext): DecodeOutcome<Hist
     minCreateRevision: reader.uint53(),
     maxCreateRevision: reader.uint53(),
   };
-  if (REVISION_BOUNDS.some((bound) => filter[bound] < 0))
+  if (REVISION_BOUNDS.some((bound) => filter[bound] < 0)) {
     return decodeFailure('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
+  }
   if (reader.byte() !== KIND_HISTORICAL) {
     return decodeFailure(
       'INVALID_ARGUMENT',

@@ -164,8 +164,9 @@ export function rejectForeignDataDirectory(dir: string, exists: (file: string) =
     throw invalidArgumentError(`${dir} contains ${store} data`, hint);
   };
   const database = find('member/snap/db', 'snap/db');
-  if (database !== undefined)
+  if (database !== undefined) {
     reject('etcd', `stop etcd cleanly, ${FROM_ETCD} --from-snapshot ${shellQuote(database)}`);
+  }
   if (find('serf/local.snapshot') !== undefined) reject('Consul', FROM_CONSUL);
   if (find('dump.rdb', 'appendonlydir', 'appendonly.aof.manifest') !== undefined) reject('Redis', FROM_REDIS);
 }

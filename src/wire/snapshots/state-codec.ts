@@ -272,8 +272,9 @@ function decodeResponse(frame: Uint8Array): OperationResponse | null {
   const decoded = unpackFrame(frame, storedResponse, limits);
   if (!decoded.ok) throw corruptSnapshotError(`a stored response is malformed: ${decoded.reason}`);
   const [only, ...others] = decoded.value;
-  if (only === undefined || others.length > 0)
+  if (only === undefined || others.length > 0) {
     throw corruptSnapshotError('expected one stored response per request');
+  }
   return only;
 }
 

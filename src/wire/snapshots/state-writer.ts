@@ -67,11 +67,12 @@ export class StateRowWriter {
     this.#filled += LENGTH_PREFIX_BYTES;
     const value = this.#writeHead(row);
     const length = this.#filled - start - LENGTH_PREFIX_BYTES + value.length;
-    if (length > MAX_ROW_BYTES)
+    if (length > MAX_ROW_BYTES) {
       throw new QuorateError(
         'INTERNAL',
         `a snapshot row of ${length} bytes exceeds the limit of ${MAX_ROW_BYTES}`,
       );
+    }
     this.#view.setUint32(start, length);
     this.#appendValue(value);
   }
@@ -204,8 +205,9 @@ export class StateRowWriter {
 function kindOf(row: StateRow): number {
   if (row.type === 'record' && row.record.deadlineMs !== undefined) return ROW_KIND.expiringRecord;
   if (row.type !== 'put') return ROW_KIND[row.type];
-  if (row.value === 'keep')
+  if (row.value === 'keep') {
     return row.deadlineMs === undefined ? ROW_KIND.keepingPut : ROW_KIND.expiringKeepingPut;
+  }
   return row.deadlineMs === undefined ? ROW_KIND.put : ROW_KIND.expiringPut;
 }
 

@@ -12,8 +12,9 @@ export async function importNpmImage(name: string): Promise<void> {
   try {
     const root = path.join(dir, 'root');
     await copyFiles(await programFiles('node', process.execPath), root);
-    for (const program of ['sh', 'env', 'rm', 'chmod'])
+    for (const program of ['sh', 'env', 'rm', 'chmod']) {
       await copyFiles(await programFiles(program, findProgram(program) ?? program), root);
+    }
     for (const link of ['bin', 'usr/bin']) await symlink('/usr/local/bin', path.join(root, link));
     const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
     await cp(npm, path.join(root, 'npm'), { recursive: true, dereference: true });

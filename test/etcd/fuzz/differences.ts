@@ -131,8 +131,9 @@ export function withoutListed(question: EtcdCall, response: Json): Json {
       : response;
   }
   const isChosenByServer = request[rpc === rpcs.GRANT ? 'ID' : 'lease'] === 0n;
-  if (OWN_RESPONSES(question) || (isChosenByServer && isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question)))
+  if (OWN_RESPONSES(question) || (isChosenByServer && isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question))) {
     return 'answered';
+  }
   const json = Object(response);
   if (rpc === rpcs.GRANT) {
     // "leases"
@@ -141,8 +142,9 @@ export function withoutListed(question: EtcdCall, response: Json): Json {
   if (rpc === rpcs.LEASES) return { ...json, leases: (json.leases ?? []).map(JSON.stringify).toSorted() };
   const start = Object(request['create_request']).start_revision;
   // "the first response to a watch from a past revision"
-  if (rpc === rpcs.WATCH && start > 0n && (json.result?.header?.revision ?? 0) >= start - 1n)
+  if (rpc === rpcs.WATCH && start > 0n && (json.result?.header?.revision ?? 0) >= start - 1n) {
     return { ...json.result, header: 'at least the revision before the start' };
+  }
   return response;
 }
 

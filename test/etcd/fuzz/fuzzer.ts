@@ -136,8 +136,9 @@ export class Fuzzer {
     while (!isWanted(request) || isLeftOut(rpc, request, store)) request = this.#requests.of(rpc.request);
     const via = rpc.gateway === '' || this.#random.below(3) > 0 ? 'gRPC' : 'JSON';
     // A request to cancel a watch may get no response, so another request follows.
-    if (rpc === rpcs.WATCH)
+    if (rpc === rpcs.WATCH) {
       return { rpc, via, request, following: [{ create_request: { key: bytes('none') } }] };
+    }
     const isStream = rpc === rpcs.OBSERVE || rpc === rpcs.SNAPSHOT;
     return isStream ? { rpc, via, request, following: [] } : { rpc, via, request };
   }
@@ -152,14 +153,16 @@ export class Fuzzer {
     if (
       rpc === rpcs.OBSERVE &&
       isRejection(await this.#tell(rpcs.PUT, { key: Buffer.concat([line.key, bytes('1')]) }))
-    )
+    ) {
       return;
+    }
     const response = await this.#ask(question);
     if (takesLock || rpc === rpcs.OBSERVE) await this.#tell(rpcs.DELETE, line);
     if (takesLock || rpc === rpcs.GRANT) await this.#revokeUnequalLeases(question, response);
     // The key of such a lock is named after a lease that the server has chosen, so the histories differ.
-    if (takesLock && question.request['lease'] === 0n)
+    if (takesLock && question.request['lease'] === 0n) {
       await this.#tell(rpcs.COMPACT, { revision: BigInt(this.#requests.revision) });
+    }
   }
 
   /** Revokes the leases whose id the server has chosen, and a new one that would expire or that Quorate has shortened. */
@@ -173,8 +176,9 @@ export class Fuzzer {
     };
     await Promise.all([revoke(this.#quorate), revoke(this.#etcd)]);
     // Most generated TTLs are unequal. Grant the lease again, so that puts find it.
-    if (isUnequal && request['ID'] !== 0n)
+    if (isUnequal && request['ID'] !== 0n) {
       await this.#tell(rpcs.GRANT, { ID: request['ID'], TTL: 1_000_000n });
+    }
   }
 
   async #tell(rpc: Rpc, request: Fields): Promise<Json> {
@@ -199,11 +203,13 @@ export class Fuzzer {
       this.#requests.revision,
       Number(Object(response).header?.revision ?? 0),
     );
-    if (question.rpc === rpcs.COMPACT && !isRejection(response))
+    if (question.rpc === rpcs.COMPACT && !isRejection(response)) {
       this.#compacted = Number(question.request['revision']);
+    }
     const row = listedRejection(question, response);
-    if (row !== null) countIn(this.listed, row);
-    else {
+    if (row !== null) {
+      countIn(this.listed, row);
+    } else {
       const { via, rpc, request } = question;
       this.#expectEqual(
         () => `${via} ${rpc.path} ${readable(shortened(exact(rpc.request).toJson(request)))}`,

@@ -75,8 +75,9 @@ export class Requests {
   }
 
   #list(row: NamedField, depth: number): readonly Value[] {
-    if (depth === 0 && this.#oneIn(200))
+    if (depth === 0 && this.#oneIn(200)) {
       return Array<Value>(this.#random.of([127, 128, 129])).fill(this.#short(row));
+    }
     const length = this.#random.below(depth === 0 ? 4 : depth < 12 ? 3 : 1);
     return Array.from({ length }, () => this.#value(row, depth));
   }

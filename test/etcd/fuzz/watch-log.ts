@@ -66,9 +66,13 @@ export class WatchLog implements Disposable {
       const report: Json[] = [{ id: String(id), canceled, cancel_reason }];
       this.reports.push(report);
       if (!canceled) this.#byId.set(id, report);
-    } else if (id === -1n) this.#progressed?.();
-    else if (canceled) this.#byId.get(id)?.push({ compact_revision });
-    else this.#byId.get(id)?.push(...events.map((event) => Event.toJson(event)));
+    } else if (id === -1n) {
+      this.#progressed?.();
+    } else if (canceled) {
+      this.#byId.get(id)?.push({ compact_revision });
+    } else {
+      this.#byId.get(id)?.push(...events.map((event) => Event.toJson(event)));
+    }
   }
 
   [Symbol.dispose](): void {

@@ -65,8 +65,9 @@ test('a Secret of 1 MiB, the largest that Kubernetes allows, can be created, cha
 
 test('the API server starts again with 150 Secrets of 900 KiB, which it reads in one page', async () => {
   const { data } = secret('large', 900 * KIB);
-  for (let number = 0; number < 150; number += 1)
+  for (let number = 0; number < 150; number += 1) {
     await plane.api.create(SECRETS, { metadata: { name: `large-${number}` }, data });
+  }
 
   await plane.stopApiServer();
   const begunAt = performance.now();

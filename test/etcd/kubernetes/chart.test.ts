@@ -158,8 +158,9 @@ test('Prometheus scrapes every pod without credentials, and accepts every dashbo
   const dashboard = await readFile(network().path('admin/cluster/prometheus/dashboard.json'), 'utf8');
   const expressions = dashboard.match(/(?<="expr": )"(?:\\.|[^"\\])*"/gu) ?? [];
   expect(expressions).not.toEqual([]);
-  for (const expression of expressions)
+  for (const expression of expressions) {
     await query(JSON.parse(expression.replaceAll('$job', job.job_name).replaceAll('$__rate_interval', '1m')));
+  }
   await prometheus.stop();
 });
 

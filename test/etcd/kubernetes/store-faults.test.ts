@@ -88,7 +88,7 @@ beforeAll(async () => {
   await waitFor('a compaction', () => isCompacted(Number(metadata.resourceVersion)), 90_000);
 });
 
-for (const { name, inflict, maxFailures } of FAULTS)
+for (const { name, inflict, maxFailures } of FAULTS) {
   testOverTrials(
     `the leader is ${name}: no event is lost, no cache is rebuilt, and no controller loses its lease`,
     { timeout: 180_000 },
@@ -117,10 +117,12 @@ for (const { name, inflict, maxFailures } of FAULTS)
       expect(leases.map(({ acquireTime }) => acquireTime)).toEqual(
         leasesBefore.map(({ acquireTime }) => acquireTime),
       );
-      if (KIND === 'quorate')
+      if (KIND === 'quorate') {
         bound(() => expect(failures.length, 'failed requests').toBeLessThanOrEqual(maxFailures));
+      }
     },
   );
+}
 
 async function isCompacted(revision: number): Promise<true | undefined> {
   await pause(1_000);

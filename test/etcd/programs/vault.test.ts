@@ -49,8 +49,9 @@ testOverTrials(
 
     await active.server.stop();
     await untilActive(standby);
-    for (const number of done)
+    for (const number of done) {
       expect(await standby.ask(`secret/${number}`, { token })).toMatchObject({ data: { number } });
+    }
   },
 );
 

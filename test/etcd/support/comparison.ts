@@ -78,8 +78,9 @@ export class Comparison implements AsyncDisposable {
           : await grpcResponse(grpc, rpc, request),
       ),
     );
-    if (!(anyError && isRejection(etcd) && isRejection(quorate)))
+    if (!(anyError && isRejection(etcd) && isRejection(quorate))) {
       this.#compare(`${transport} ${rpc.gateway} ${readable(message)}`, etcd, quorate);
+    }
     return etcd;
   }
 
@@ -107,19 +108,21 @@ export class Comparison implements AsyncDisposable {
     const [etcd = [], quorate = []] = await Promise.all(
       transcripts.map(async ({ complete }) => await complete),
     );
-    for (const [at, request] of watches.entries())
+    for (const [at, request] of watches.entries()) {
       this.#compare(
         `watch ${readable(WatchCreateRequest.toJson(request))}`,
         etcd[at] ?? null,
         quorate[at] ?? null,
       );
+    }
   }
 
   #compare(question: string, etcd: Json, quorate: Json): void {
     const one = comparable(inGatewayForm(etcd));
     const other = comparable(quorate);
-    if (JSON.stringify(one) !== JSON.stringify(other))
+    if (JSON.stringify(one) !== JSON.stringify(other)) {
       this.differences.push({ question, etcd: readable(one), quorate: readable(other) });
+    }
   }
 
   /** Raises the revision of both servers to the same one, which is returned, and leaves no key behind. */

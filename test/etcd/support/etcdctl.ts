@@ -30,10 +30,11 @@ export class RunningEtcdctl implements Disposable {
 
   constructor(nodes: readonly LocalNode[], ...args: readonly string[]) {
     const child = spawn('etcdctl', [endpointsFor(nodes), ...args], { env: ENVIRONMENT });
-    for (const stream of [child.stdout, child.stderr])
+    for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
         this.output += text;
       });
+    }
     this.#child = child;
   }
 

@@ -94,8 +94,9 @@ function withoutListed({ path }: { readonly path: string }, response: Json): Jso
   // "`auth status`"
   if (authRevision !== undefined) return { ...Object(response), authRevision: 'own' };
   // "status code of lock and election errors"
-  if (isRejection(response) && UNTRANSLATED_ERRORS.test(path))
+  if (isRejection(response) && UNTRANSLATED_ERRORS.test(path)) {
     return { code: 'own', message: String(message).replace(/^auth: /u, 'etcdserver: ') };
+  }
   // "a watch without a valid login"
   const [, rejection] = LOGIN_ERROR.exec(String(Object(result).cancel_reason ?? message)) ?? [];
   return path === rpcs.WATCH.path && rejection !== undefined ? rejection : response;

@@ -59,8 +59,9 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
 });
 
 function laneFrom(text: string | undefined): Lane {
-  if (text === undefined)
+  if (text === undefined) {
     throw new Error('a lane of a soak is started by npm run soak (scripts/campaigns/soak.mjs)');
+  }
   const lane: Lane = JSON.parse(text);
   return lane;
 }

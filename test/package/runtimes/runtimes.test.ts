@@ -30,8 +30,9 @@ beforeAll(async () => {
   for (const [format, file] of [
     ['esm', 'scenario.mjs'],
     ['cjs', 'scenario.cjs'],
-  ] as const)
+  ] as const) {
     await project.write(file, (await transform(source, { loader: 'ts', format })).code);
+  }
   const calls = PACKAGES.map((_, at) => `await scenario(sdk${at}, msgpack${at}, url, options)`);
   const both = `async function both(url, options) { return [${calls.join(', ')}].join(' '); }`;
   await project.write(
@@ -68,8 +69,9 @@ const ENGINES = [
 test.each(ENGINES)(
   '%s imports and requires the SDK, and exits when the client is closed',
   async (_, command, args) => {
-    for (const main of ['main.mjs', 'main.cjs'])
+    for (const main of ['main.mjs', 'main.cjs']) {
       expect(await project.run(command, [...args, main])).toBe(`${BOTH_OK}\n`);
+    }
   },
 );
 
@@ -105,8 +107,9 @@ test('a server bundle of esbuild runs, as CommonJS and as a module', async () =>
     await build({ ...options, entryPoints, format: 'esm', external: ['ws'], outfile: 'out/esbuild.mjs' }),
   ];
   expect(results.flatMap(({ warnings }) => warnings)).toEqual([]);
-  for (const file of ['out/esbuild.cjs', 'out/esbuild.mjs'])
+  for (const file of ['out/esbuild.cjs', 'out/esbuild.mjs']) {
     expect(await project.run('node', [file])).toBe(`${BOTH_OK}\n`);
+  }
 });
 
 test('a server bundle of webpack runs', async () => {

@@ -60,8 +60,9 @@ async function recordsOf(db: Database, revision?: number): Promise<readonly stri
   for await (const entry of db.scan(
     { prefix: 'app/' },
     revision === undefined ? {} : { atRevision: revision },
-  ))
+  )) {
     records.push([entry.key, entry.text(), entry.createRevision, entry.modRevision, entry.version].join());
+  }
   return records;
 }
 
@@ -191,8 +192,9 @@ testOverTrials(
       await archived(dir, Math.max(...watched.slice(-100).map(({ revision }) => revision)));
       job.signal('SIGKILL');
       const marks = await marksIn(dir);
-      for (const { revision, timeMs } of watched)
+      for (const { revision, timeMs } of watched) {
         lagsMs.push((marks.find((mark) => mark.revision >= revision)?.timeMs ?? Date.now()) - timeMs);
+      }
     }
     await load[Symbol.asyncDispose]();
     const { revision: last } = await db.put('app/last', 'write');
@@ -279,12 +281,14 @@ test('a node retains the log for a lagging job, across snapshots and a restart',
   };
   const post = { method: 'POST', headers };
   // The job clears this failure after its first heartbeat.
-  for (const { client } of cluster.nodes)
+  for (const { client } of cluster.nodes) {
     expect((await fetch(`http://${client}/v1/backup?outcome=IO_FAILED`, post)).status).toBe(200);
+  }
   await using job = new RunningCommand(jobArguments(dir, cluster));
   await job.waitForStderr(/the log archive is up to date/u);
-  for (const node of cluster.nodes)
+  for (const node of cluster.nodes) {
     await waitFor('a heartbeat', async () => (await node.status()).backupFailure === null || undefined);
+  }
   const { lastIndex } = await (await cluster.leader()).status();
   job.signal('SIGSTOP');
   await writeAndSnapshot();

@@ -24,8 +24,9 @@ async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Prom
 
 /** Waits until the nodes have opened their empty directories. */
 async function waiting(nodes: readonly LocalNode[]): Promise<void> {
-  for (const node of nodes)
+  for (const node of nodes) {
     await waitFor(`${node.id} waits`, async () => (await node.status()).awaitsInit || undefined);
+  }
 }
 
 /** Sends `init` without the wait for greetings, which the command line has. */
@@ -72,8 +73,9 @@ test('empty nodes wait and print both cases, two concurrent inits bootstrap one 
   await cluster.fullyRecovered();
   const [clusterId, ...others] = await clusterIds(cluster);
   expect(others).toEqual([]);
-  for (const { code, out } of both)
+  for (const { code, out } of both) {
     expect({ code, ...JSON.parse(out) }).toMatchObject({ code: 0, clusterId });
+  }
   expect(both.map(({ out }) => JSON.parse(out).isNew)).toContain(true);
   expect(await at(nodes, 'init')).toMatchObject({
     code: 0,
@@ -103,8 +105,9 @@ test('init names a node that is missing or has another list of peers, and bootst
   expect((await at([n1, n3], 'init')).err).toContain(
     'the peer lists differ: n1 has n1, n2, n3; n3 has n2, n3',
   );
-  for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
+  for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')])) {
     expect(out).toMatch(/^critical\tpeer-mismatch\t.*n3(?: has | has the voters |'s peer list \()n2, n3/u);
+  }
 
   await n3.kill9();
   n3.launch();

@@ -79,6 +79,7 @@ test('only the commands of the migration load the library for gRPC', async () =>
 });
 
 test('help succeeds, also for a group of commands', async () => {
-  for (const args of [['help'], ['member', 'help']])
+  for (const args of [['help'], ['member', 'help']]) {
     expect(await quorate(args)).toMatchObject({ code: 0, out: expect.stringContaining('Usage:'), err: '' });
+  }
 });

@@ -44,9 +44,11 @@ function passHttp(asked: IncomingMessage, response: ServerResponse, node: string
   const isMutation = method !== 'GET' && !/dryRun|step=survey/u.test(url);
   const kind = url.replace(/(?:timeoutMs|request)=[^&]*/u, '');
   const passed = request(`http://${node}${url}`, { method, headers, agent: false }, (answer) => {
-    if (isMutation && answer.statusCode === 200 && loses(kind))
+    if (isMutation && answer.statusCode === 200 && loses(kind)) {
       answer.resume().on('end', () => response.destroy());
-    else answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
+    } else {
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
+    }
   });
   asked.pipe(passed).on('error', () => response.destroy());
 }
@@ -65,8 +67,9 @@ function passWebSocket(client: WebSocket, node: string, loses: Loses): void {
       if (message.type !== 'write') continue;
       const operation = decodeOperation(message.operation, LIMITS);
       // Without its session, a client would never send the change itself.
-      if (operation.ok && operation.value.type !== 'sessionOpen')
+      if (operation.ok && operation.value.type !== 'sessionOpen') {
         writes.set(message.id, operation.value.type);
+      }
     }
     if (server.readyState === WebSocket.OPEN) server.send(frame);
   });

@@ -128,13 +128,16 @@ for (const [command, each] of Object.entries(CHANGING)) {
     for (const { code, out, err, lost } of results) {
       expect(lost, `no response was lost: ${err}`).not.toEqual([]);
       expect(err).not.toMatch(/^\s+at |INTERNAL/mu);
-      if (code === EXIT.ok) expect(out).toMatch(each.prints ?? '');
-      else if (each.givesUp !== undefined) expect(err).toMatch(each.givesUp);
-      else
+      if (code === EXIT.ok) {
+        expect(out).toMatch(each.prints ?? '');
+      } else if (each.givesUp !== undefined) {
+        expect(err).toMatch(each.givesUp);
+      } else {
         expect({ code, err }).toEqual({
           code: EXIT.unknown,
           err: expect.stringContaining('the outcome of the operation is unknown'),
         });
+      }
     }
   });
 }

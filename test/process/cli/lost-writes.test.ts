@@ -74,8 +74,9 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   expect(text).toMatch(/"key":"new\/49","value":"lost",.*"remainingMs":[1-9]/u);
   expect(text).not.toContain('"same"');
   expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('already exists');
-  for (const wrong of [n1.dataDir, `${lost}t`])
+  for (const wrong of [n1.dataDir, `${lost}t`]) {
     expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
+  }
 
   for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
   expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');

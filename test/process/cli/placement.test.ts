@@ -16,8 +16,9 @@ test('a placement is checked, set, kept through changes of members, and cleared'
     'placement set --voters a=2 --leader b': 'the leader cannot be in zone "b"',
     'placement set --voters a=2 --replace-after 30': 'a duration (ms, s, m, h, d) from 1s to 1d',
   };
-  for (const [line, message] of Object.entries(rejected))
+  for (const [line, message] of Object.entries(rejected)) {
     expect(await run(line)).toMatchObject({ code: 2, out: '', err: expect.stringContaining(message) });
+  }
   expect((await run('placement set --voters b=2 --dry-run')).out).toBe(
     'a\t\tn1,n2\tminority\nb\tn3,n4\t\tmajority\n',
   );

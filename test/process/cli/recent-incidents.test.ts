@@ -58,8 +58,9 @@ test('crashes of the leader do not block a rolling restart, and are still known 
 
 test('transfers and rolling restarts raise no warning', async () => {
   await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
-  for (let transfers = 0; transfers < 4; transfers += 1)
+  for (let transfers = 0; transfers < 4; transfers += 1) {
     expect((await run(cluster, 'transfer')).code).toBe(0);
+  }
   expect(cluster.nodes.flatMap(({ log }) => log).filter((line) => line.includes('leader-lost'))).toEqual([]);
   await restartOneByOne(cluster);
   await restartOneByOne(cluster);

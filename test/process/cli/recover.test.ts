@@ -200,8 +200,9 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   await waitFor('the old data is moved', async () =>
     (await n1.status()).clusterId === null ? true : undefined,
   );
-  for (const { id } of old)
+  for (const { id } of old) {
     expect(await run(survivors, 'member', 'add', id, '--timeout', '30s')).toMatchObject({ code: 0 });
+  }
   const statuses = await caughtUp(cluster);
   expect(new Set(statuses.map((status) => `${status.clusterId} ${stateOf(status)}`)).size).toBe(1);
   expect(statuses[0]?.clusterId).toBe(clusterId);

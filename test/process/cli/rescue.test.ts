@@ -90,8 +90,9 @@ const keyAt = (index: number): string => String(index).padStart(5, '0');
 async function startAndFill(command = START): Promise<Shell> {
   const node = await paste(command);
   await using db = await connect(`quorate://${node.address}`);
-  for (let first = 0; first < KEYS; first += 20)
+  for (let first = 0; first < KEYS; first += 20) {
     await Promise.all(Array.from({ length: 20 }, (_, at) => db.put(keyAt(first + at), 'v'.repeat(50))));
+  }
   return node;
 }
 

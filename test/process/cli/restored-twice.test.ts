@@ -130,10 +130,12 @@ test('after a separate restore on each host, the hint leads to one working clust
     node.launch();
   }
   const advice = 'keep the output of one run';
-  for (const node of fresh.nodes)
+  for (const node of fresh.nodes) {
     await expect.poll(() => node.log.join(), { timeout: 20_000 }).toContain(advice);
-  for (const command of ['status', 'member list', 'init'])
+  }
+  for (const command of ['status', 'member list', 'init']) {
     expect(await outputOf(command, fresh.endpoints), command).toContain(advice);
+  }
   expect(await outputOf('status -o table', fresh.node('n1').client)).toContain(advice);
 
   for (const node of fresh.nodes.slice(1)) {

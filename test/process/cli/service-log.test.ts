@@ -41,12 +41,13 @@ function expectLog(text: string, ...expected: readonly object[]): void {
     .trimEnd()
     .split('\n')
     .map((line): unknown => JSON.parse(line));
-  for (const line of lines)
+  for (const line of lines) {
     expect(line).toMatchObject({
       level: expect.any(String),
       time: expect.any(String),
       msg: expect.any(String),
     });
+  }
   for (const fields of expected) expect(lines).toContainEqual(expect.objectContaining(fields));
 }
 
@@ -94,10 +95,11 @@ test('a node warns if the host name that it listens on resolves to loopback', as
   const flags = `--id n1 --cluster c --insecure --client ${host}:${client} --peers n1=${host}:${peer},n2=192.0.2.2:7401`;
   await using node = new RunningCommand(['start', '--data', dir, ...flags.split(' ')], {});
   await node.waitForStderr(/"listening"/u);
-  for (const flag of [`--client 0.0.0.0:${client}`, `--peer 0.0.0.0:${peer}`])
+  for (const flag of [`--client 0.0.0.0:${client}`, `--peer 0.0.0.0:${peer}`]) {
     expectLog(node.err, {
       level: 'warn',
       msg: expect.stringContaining('loopback address 127.0.1.1'),
       hint: expect.stringContaining(flag),
     });
+  }
 });

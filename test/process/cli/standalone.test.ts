@@ -116,8 +116,9 @@ test('a standalone node opens no peer port, and takes no member through any prot
   for (const args of [
     ['n2', '--endpoints', client],
     ['--peer', '127.0.0.1:1', '--replica', '--endpoints', second.url],
-  ])
+  ]) {
     expect(await quorate(['member', 'add', ...args])).toMatchObject(rejection('instead of --standalone'));
+  }
   const etcd = new Etcd3({ hosts: client });
   onTestFinished(() => etcd.close());
   await expect(etcd.cluster.memberAdd({ peerURLs: ['http://127.0.0.1:1'] })).rejects.toThrow(

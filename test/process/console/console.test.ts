@@ -41,8 +41,9 @@ async function open(
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (line) => {
-    if (line.type() === 'error' && !/Failed to load resource|WebSocket connection/u.test(line.text()))
+    if (line.type() === 'error' && !/Failed to load resource|WebSocket connection/u.test(line.text())) {
       complaints.push(line.text());
+    }
   });
   onTestFinished(async () => {
     await page.close();

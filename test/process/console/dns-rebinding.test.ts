@@ -25,14 +25,16 @@ test('a page under an unknown name can read the health checks, but can neither r
   expect(await statusOf('/health')).toBe(200);
 
   const headers = { [ADMIN_REQUEST_HEADER]: '1' };
-  for (const path of ['/v1/kv/a', '/v1/status', '/v1/snapshot', '/metrics', '/v3/kv/range', '/'])
+  for (const path of ['/v1/kv/a', '/v1/status', '/v1/snapshot', '/metrics', '/v3/kv/range', '/']) {
     expect(await statusOf(path, { headers }), path).toBe(403);
+  }
   // Without a referrer, a request in the last two modes has `Origin: null`.
   for (const mode of ['cors', 'same-origin', 'no-cors']) {
     for (const referrerPolicy of ['origin', 'no-referrer']) {
       const init = { method: 'POST', body: PUT, headers, mode, referrerPolicy };
-      for (const path of ['/v3/kv/range', '/v3/kv/put'])
+      for (const path of ['/v3/kv/range', '/v3/kv/put']) {
         expect(await statusOf(path, init), `${path} ${mode} ${referrerPolicy}`).toBe(403);
+      }
     }
   }
   const webSocket = `new Promise((resolve) => {

@@ -37,8 +37,9 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
       !/ERR_CONNECTION|ERR_SOCKET_NOT_CONNECTED|ERR_EMPTY_RESPONSE|status of 503|WebSocket connection/u.test(
         line.text(),
       )
-    )
+    ) {
       complaints.push(line.text());
+    }
   });
   await page.goto(url);
   return { page, complaints };

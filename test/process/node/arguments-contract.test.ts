@@ -327,8 +327,9 @@ describe('a fractional duration', () => {
 
   test('is rounded up in the TTL of a lease', async () => {
     await using renewed = await db.lease(TTL);
-    for (const { id, ttlMs } of [renewed, await db.leases.grant(TTL)])
+    for (const { id, ttlMs } of [renewed, await db.leases.grant(TTL)]) {
       expect([ttlMs, (await db.leases.get(id))?.ttlMs]).toEqual([60_001, 60_001]);
+    }
   });
 
   test.each<[string, (key: string) => Promise<unknown>]>([
@@ -391,8 +392,9 @@ test('partition isolates every group, and rejects a node that is in two', async 
 });
 
 test.each(['heal', 'killLeader', 'leader'] as const)('cluster.%s rejects a node', async (method) => {
-  for (const given of ['n1', cluster.nodes[0], ['n1']])
+  for (const given of ['n1', cluster.nodes[0], ['n1']]) {
     expect(await outcomeOf(() => Reflect.apply(cluster[method], cluster, [given]))).toMatch(REJECTED);
+  }
 });
 
 describe.each(ROWS.filter(({ options }) => options.length > 0))(
@@ -400,16 +402,19 @@ describe.each(ROWS.filter(({ options }) => options.length > 0))(
   ({ name, args, options, call, withOptions }) => {
     test('rejects the options of other methods', async () => {
       // `undefined` is a valid value of most options, so only the name can cause the error.
-      for (const option of ALL_OPTIONS.filter((each) => !options.includes(each)))
+      for (const option of ALL_OPTIONS.filter((each) => !options.includes(each))) {
         expect(await withOptions({ [option]: name === 'server.startNode' ? 1 : undefined }), option).toMatch(
           REJECTED,
         );
+      }
     });
 
     test('rejects an invalid value of each option', async () => {
-      for (const option of options)
-        for (const value of [Number.NaN, -1, [[]]])
+      for (const option of options) {
+        for (const value of [Number.NaN, -1, [[]]]) {
           expect(await withOptions({ [option]: value }), `${option}: ${String(value)}`).toMatch(REJECTED);
+        }
+      }
     });
 
     test('rejects other values in place of the options', async () => {
@@ -427,10 +432,11 @@ describe.each(ROWS.filter(({ options }) => options.length > 0))(
         new Date(),
         AbortSignal.abort(),
         Promise.resolve({}),
-      ])
+      ]) {
         expect(await call(...args.slice(0, -1), value), Object.prototype.toString.call(value)).toMatch(
           REJECTED,
         );
+      }
     });
   },
 );
@@ -449,8 +455,9 @@ test.each(ROWS.filter(({ name }) => !READS.has(name)))(
   '$name rejects an extra argument',
   async ({ args, call }) => {
     const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
-    for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
+    for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop]) {
       expect(await call(...args, extra)).toMatch(REJECTED);
+    }
   },
 );
 
@@ -460,8 +467,9 @@ describe.each(ROWS.filter(({ name }) => READS.has(name)))('$name', ({ name, args
     const given = STOPPED_BY_SIGNAL.has(name)
       ? [...args.slice(0, -1), { signal: AbortSignal.abort() }]
       : args;
-    for (const extra of [['text'], [5], [5, []], [new Set()]])
+    for (const extra of [['text'], [5], [5, []], [new Set()]]) {
       expect(await call(...given, ...extra)).toMatch(/^(?:ok|yielded)$/u);
+    }
   });
 
   test('rejects an unknown option', async () => {
@@ -480,8 +488,9 @@ test.each(
   expect(expected).toMatch(/^(?:ok|yielded)$/u);
   expect(await Promise.all([first, first].map(call))).toEqual([expected, expected]);
   // Like `p-map`, `Array.from` passes only the element and its index.
-  if (!REJECTS_BARE_INDEX.has(name))
+  if (!REJECTS_BARE_INDEX.has(name)) {
     expect(await Promise.all(Array.from([first, first], call))).toEqual([expected, expected]);
+  }
 });
 
 test('watch can be the callback of map', async () => {
@@ -494,15 +503,19 @@ test('watch can be the callback of map', async () => {
 });
 
 test('a write rejects the index that p-map passes', async () => {
-  for (const { name, args, call } of ROWS.filter((row) => /^(?:db|tx)\.delete$/u.test(row.name)))
+  for (const { name, args, call } of ROWS.filter((row) => /^(?:db|tx)\.delete$/u.test(row.name))) {
     expect(await call(args[0], 0), name).toMatch(REJECTED);
+  }
 });
 
 test('a method can be the callback of map or forEach', async () => {
   expect(await Promise.all(['n1'].map(cluster.partition.bind(cluster)))).toEqual([[cluster.nodes[0]]]);
   expect(await Promise.all([HELD].map(db.lease.bind(db)))).toMatchObject([HELD]);
-  for (const { name, args, call } of ROWS.filter((row) => row.args.length === 1 && row.options.length === 0))
+  for (const { name, args, call } of ROWS.filter(
+    (row) => row.args.length === 1 && row.options.length === 0,
+  )) {
     expect(await Promise.all(args.map(call)), name).toEqual(['ok']);
+  }
   new Set(['k']).forEach(tx.delete.bind(tx));
   const keys = [1, 2, 3].map((byte) => Uint8Array.of(byte));
   expect(() => Reflect.apply(tx.delete.bind(tx), null, keys)).toThrow('too many arguments');
@@ -521,6 +534,7 @@ test.for(
     [new Error('failed')],
     [{ type: 'stop' }],
     [context],
-  ])
+  ]) {
     expect(await call(...event)).toBe('ok');
+  }
 });

@@ -67,8 +67,9 @@ test('after each of ten thousand acknowledged increments, a linearizable get thr
       faults.acknowledged(acknowledged.size);
       const lowerBound = highest;
       const seen = await readThroughAnother(through);
-      if (seen < lowerBound)
+      if (seen < lowerBound) {
         violations.push(`round ${round}: read ${seen} after ${lowerBound} was acknowledged`);
+      }
     }
   };
   await Promise.all(Array.from({ length: LANES }, lane));

@@ -229,8 +229,9 @@ async function stopped(node: LocalNode): Promise<number | undefined> {
     return status?.phase === 'forked' ? status : undefined;
   });
   expect(waitingFor).toContain(`forked at index ${forks[0]?.index}`);
-  for (const path of ['/readyz', '/v1/kv/common/0?level=local'])
+  for (const path of ['/readyz', '/v1/kv/common/0?level=local']) {
     expect((await fetch(`http://${node.client}${path}`)).status, path).toBe(503);
+  }
   return forks[0]?.index;
 }
 

@@ -96,8 +96,9 @@ async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', coun
   };
   for (let opened = 0; opened < count; opened += 1) {
     const socket = await open().catch(() => null);
-    if (socket !== null)
+    if (socket !== null) {
       onTestFinished(() => void ('terminate' in socket ? socket.terminate() : socket.destroy()));
+    }
   }
 }
 
@@ -278,8 +279,9 @@ test('in an application that uses the SDK, a name without a response delays no o
 test('a running node needs none of its installed files', { tags: ['long'] }, async () => {
   const there = await place();
   const installed = path.join(there.dir, 'package');
-  for (const name of ['package.json', 'dist/bin', 'dist/console'])
+  for (const name of ['package.json', 'dist/bin', 'dist/console']) {
     await cp(path.join(ROOT, name), path.join(installed, name), { recursive: true });
+  }
   await symlink(path.join(ROOT, 'node_modules'), path.join(installed, 'node_modules'));
   const inPackage = shell(`cd ${installed} && exec "$@"`);
   await using node = new RunningCommand(
@@ -363,8 +365,9 @@ test('a node uses a volume and an audit file that belong to another user and to 
 }, async () => {
   const there = await place();
   const audit = path.join(there.dir, 'audit');
-  for (const name of ['lost+found', '.snapshot', 'before-restore'])
+  for (const name of ['lost+found', '.snapshot', 'before-restore']) {
     await mkdir(path.join(there.data, name), { recursive: true });
+  }
   await writeFile(audit, '');
   for (const [file, mode] of [
     [there.data, 0o2775],
@@ -387,8 +390,9 @@ test('a node uses a volume and an audit file that belong to another user and to 
     );
     await takesWrite(there.client);
   }
-  for (const name of ['log', 'quorate.identity', 'quorate.watermark'])
+  for (const name of ['log', 'quorate.identity', 'quorate.watermark']) {
     expect((await stat(path.join(there.data, name))).mode & 0o077, name).toBe(0);
+  }
 });
 
 // Guarantees: ENV-27

@@ -21,8 +21,9 @@ test('after a large delete and a compaction, an idle node returns the memory to 
   for (const size of VALUE_SIZES) {
     const value = Buffer.alloc(size, 1);
     const write = async (writer: number): Promise<void> => {
-      for (let key = writer; key < DATA_BYTES / VALUE_SIZES.length / size; key += WRITERS)
+      for (let key = writer; key < DATA_BYTES / VALUE_SIZES.length / size; key += WRITERS) {
         await db.put(`old/${size}/${key}`, value, { timeoutMs: 60_000 });
+      }
     };
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
   }

@@ -39,10 +39,12 @@ test('the metrics port serves only metrics and health checks, ignores credential
     expect(metrics).toContain('quorate_queue_jobs{queue="",status="waiting"} 1');
     expect(metrics).not.toContain('payroll');
   }
-  for (const path of ['/livez', '/startupz', '/readyz', '/readyz/non_learner', '/health', '/leader'])
+  for (const path of ['/livez', '/startupz', '/readyz', '/readyz/non_learner', '/health', '/leader']) {
     expect(await statusOf(path), path).toBe(200);
-  for (const path of ['/', '/v1/status?node=n1', '/v1/kv/a', '/v1/snapshot', '/v3/kv/range'])
+  }
+  for (const path of ['/', '/v1/status?node=n1', '/v1/kv/a', '/v1/snapshot', '/v3/kv/range']) {
     expect(await statusOf(path, admin), path).toBe(404);
+  }
   expect(await statusOf('/readyz?maxLagMs=soon')).toBe(400);
   expect((await fetch(url, { method: 'POST' })).status).toBe(405);
   expect(await statusOf('/', { ...admin, ...UPGRADE })).toBe(400);

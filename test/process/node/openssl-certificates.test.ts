@@ -110,13 +110,14 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   const n3 = cluster.node('n3');
   const as = async (name: string, ...line: readonly string[]): Promise<CommandResult> =>
     await quorate([...line, '--endpoints', n1.client, '--tls', dir(name)]);
-  for (const node of nodes)
+  for (const node of nodes) {
     node.launch([
       ...node.args,
       '--tls',
       dir(node.id),
       ...(node === n3 ? ['--require-client-certificate'] : []),
     ]);
+  }
   await writeFile(dir('rules'), RULES);
   expect(await as('root', 'init', '--access', dir('rules'))).toMatchObject({ code: 0 });
 

@@ -18,8 +18,9 @@ test('a quiet watch, cache and lock waiter survive a compaction and a reconnect'
   const { revision } = await other.put('busy', '2');
   // This watch starts later, so its first periodic report follows that of the quiet watch.
   let reports = 0;
-  for await (const _ of db.watch('quiet', { from: revision, progress: 6_000 }))
+  for await (const _ of db.watch('quiet', { from: revision, progress: 6_000 })) {
     if ((reports += 1) === 2) break;
+  }
   await other.compact(revision);
   await node.kill9();
   await node.start();

@@ -109,8 +109,9 @@ async function staysDown(cluster: Cluster, initialMembers: readonly string[]): P
   expect(await grown.reads()).toEqual(['error']);
   const endings = await inits;
   for (const node of grown.initialMembers) expect((await node.status()).clusterId).toBe(null);
-  for (const ended of endings)
+  for (const ended of endings) {
     expect(ended).toMatchObject({ code: 4, err: expect.stringContaining('INIT_REJECTED') });
+  }
   for (const node of grown.initialMembers) expect((await node.status()).awaitsInit).toBe(false);
   return grown;
 }

@@ -107,8 +107,9 @@ test.each([3, 5] as const)(
     await expect(stranded.get('a', { timeoutMs: 500 })).rejects.toMatchObject(noAnswer);
     await cluster.restart(leader);
     await expect(stranded.get('a', { timeoutMs: 1_000 })).rejects.toMatchObject(noAnswer);
-    for (const side of [[], cluster.nodes])
+    for (const side of [[], cluster.nodes]) {
       await expect(cluster.partition(side)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
 
     await cluster.heal();
     expect((await stranded.get('a'))?.text()).toBe('1');

@@ -45,8 +45,9 @@ test('an unknown Host gets only the JSON gateway and health checks, and rejected
   ];
   for (const line of rejected) expect(await statusOf(line), line).toBe(403);
   expect(await statusOf('POST /v3/../v1/transfer')).toBe(404);
-  for (const path of ['/', '/health', '/v3/watch'])
+  for (const path of ['/', '/health', '/v3/watch']) {
     expect(await statusOf(`GET ${path}`, UPGRADE), path).toBe(403);
+  }
   for (const origin of ['http://etcd.default.svc:2379', `http://${node.client}`, 'null', '']) {
     for (const line of accepted) expect(await statusOf(line, { origin }), `${line} from ${origin}`).toBe(403);
   }

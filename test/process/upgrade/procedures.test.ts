@@ -168,8 +168,9 @@ async function replaceAuthority(cluster: Cluster, clients: readonly string[]): P
   const steps = [
     (name: string) => writeFile(path.join(certs, name, 'ca.crt'), oldCa + newCa),
     async (name: string) => {
-      for (const file of ['tls.key', 'tls.crt'])
+      for (const file of ['tls.key', 'tls.crt']) {
         await rename(path.join(fresh, name, file), path.join(certs, name, file));
+      }
     },
     (name: string) => writeFile(path.join(certs, name, 'ca.crt'), newCa),
   ];

@@ -33,9 +33,11 @@ test('a SequenceMap returns the same as a Map after any operations, and iterates
           map.set(number, { step: at });
           model.set(number, { step: at });
           next += 1;
-        } else if (does === 'delete') expect(map.delete(number)).toBe(model.delete(number));
-        else if (does === 'shrink') map.shrink();
-        else if (does === 'deleteMost') {
+        } else if (does === 'delete') {
+          expect(map.delete(number)).toBe(model.delete(number));
+        } else if (does === 'shrink') {
+          map.shrink();
+        } else if (does === 'deleteMost') {
           for (const each of [...model.keys()].slice(3)) expect(map.delete(each)).toBe(model.delete(each));
         }
         expect(map.get(number)).toEqual(model.get(number));

@@ -94,8 +94,9 @@ export class Run {
   finish(): void {
     this.#pass(10_000);
     must(this.#engine.openRequests === 0, 'a request outlived every deadline');
-    for (const [id, { settlement }] of this.#known)
+    for (const [id, { settlement }] of this.#known) {
       must(settlement !== null, `request ${id} was never settled`);
+    }
   }
 
   #node(index: number): ModelNode {
@@ -200,8 +201,9 @@ export class Run {
       must(node !== undefined, `sent on connection ${connection}, which is closed`);
       for (const message of messages) this.#receive(node, message);
     }
-    for (const connection of output.closes)
+    for (const connection of output.closes) {
       this.#nodes.find((each) => each.connection === connection)?.reset();
+    }
     this.#respondToDials(output);
     this.#respondAtOnce();
   }
@@ -210,8 +212,9 @@ export class Run {
   readonly #responses: (readonly [ModelNode, ServerMessage])[] = [];
 
   #respondAtOnce(): void {
-    for (let next = this.#responses.pop(); next !== undefined; next = this.#responses.pop())
+    for (let next = this.#responses.pop(); next !== undefined; next = this.#responses.pop()) {
       this.#say(...next);
+    }
   }
 
   #respondToDials({ dials }: EngineOutput): void {

@@ -212,8 +212,9 @@ export class StoreCluster {
     if (leader === null || this.#leader === null) return tell(rejection(write, 'NO_QUORUM', 'not-applied'));
     const grows = isSheddable(write.operation);
     if (grows && this.full) return tell(rejection(write, 'NO_SPACE', 'not-applied', 100));
-    if (grows && this.#random.chance(this.busy))
+    if (grows && this.#random.chance(this.busy)) {
       return tell(rejection(write, 'OVERLOADED', 'not-applied', 50));
+    }
     this.#proposals.push({ write, tell });
     this.#time.after(this.roundTripMs / 2, () => this.#commit(1));
   }

@@ -129,8 +129,9 @@ class Run {
       for (const address of ADDRESSES) {
         for (const message of this.#fixture.framesTo(address).flat()) {
           isQuiet = false;
-          if (message.type === 'ping')
+          if (message.type === 'ping') {
             this.#say(address, () => [{ type: 'pong', nonce: message.nonce, revision: 0 }]);
+          }
           if (message.type !== 'watch' && message.type !== 'credit' && message.type !== 'cancel') continue;
           if (message.type === 'watch') this.attachments += 1;
           const responses = this.#node(address).hear(message);

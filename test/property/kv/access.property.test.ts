@@ -92,8 +92,9 @@ test('several roles allow the same ranges as all their grants together', () => {
           const merged = new KeyRangeSet(
             permissions.granted.flatMap((each) => (each.permission === permission ? each.keys : [])),
           );
-          for (const keys of ranges)
+          for (const keys of ranges) {
             expect(permissions.check([{ permission, keys }]) === null).toBe(merged.contains(keys));
+          }
         }
       },
     ),

@@ -109,7 +109,9 @@ test('a revision below the compact revision or above the current one is rejected
       } else if (revision > machine.revision) {
         const failure = { code: 'FUTURE_REVISION', revision: machine.revision };
         expect(result).toEqual({ type: 'failure', failure });
-      } else expect(result.type).toBe('historical');
+      } else {
+        expect(result.type).toBe('historical');
+      }
     }),
     { numRuns: runs(150) },
   );

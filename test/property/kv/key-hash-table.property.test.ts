@@ -21,8 +21,9 @@ test('a key directory returns the same as a Map after any insertions and deletio
         const directory = new KeyHashTable(new WorkMeter(), seed, keyOf);
         const there = new Set<number>();
         const toggle = (item: number): void => {
-          if (there.delete(item)) directory.delete(keyOf(item));
-          else {
+          if (there.delete(item)) {
+            directory.delete(keyOf(item));
+          } else {
             there.add(item);
             directory.add(keyOf(item), item);
           }

@@ -61,8 +61,9 @@ function run(keys: OrderedKeys, naive: readonly string[], step: Step): string[] 
     case 'toggle': {
       const next = new Set(naive);
       for (const key of step.keys) {
-        if (next.delete(key)) keys.remove(key);
-        else {
+        if (next.delete(key)) {
+          keys.remove(key);
+        } else {
           next.add(key);
           keys.insert(key);
         }

@@ -153,8 +153,9 @@ function checkQueue(state: ModelState): void {
     owner.filter((id) => !mayBeDone || idsIn(state, 'item').includes(id)),
   );
   const hasUnservedSuspect = idsIn(state, 'suspect').length > 0 && idsIn(state, 'alone').length === 0;
-  if ((idsIn(state, 'waiting').length > 0 || hasUnservedSuspect) && idsIn(state, 'idle').length > 0)
+  if ((idsIn(state, 'waiting').length > 0 || hasUnservedSuspect) && idsIn(state, 'idle').length > 0) {
     expect(idsIn(state, 'woken')).not.toEqual([]);
+  }
 }
 
 test('each job has one status, and while it waits beside an idle worker, a worker is being woken', () => {

@@ -91,8 +91,9 @@ export class RecordedLog {
   #append(requests: readonly CommittedRequest[]): void {
     const clusterTimeMs = this.#clusterTimeMs;
     const responses = this.machine.apply(this.#entries.length + 1, clusterTimeMs, requests, TERM);
-    for (const response of responses)
+    for (const response of responses) {
       if (response.type === 'sessionOpen') this.#opened.push(response.session);
+    }
     this.#entries.push({ clusterTimeMs, requests, responses, digest: this.machine.digest() });
   }
 

@@ -99,10 +99,12 @@ export class Reference {
     const node = hashPrincipal('node');
     for (const record of records.values()) digest.add(new RecordHasher().hash(record));
     this.#addChanges(digest);
-    for (const lease of leases.values())
+    for (const lease of leases.values()) {
       digest.add(new LeaseHasher().hash({ ...lease, isInherited: false, isShared: false }, node));
-    for (const [prefix, waitQueue] of fences)
+    }
+    for (const [prefix, waitQueue] of fences) {
       digest.add(new FenceHasher().hash(textToBytes(prefix), textToBytes(waitQueue), node));
+    }
     this.#addSessions(digest);
     digest.add(hashScalars(revision, clusterTimeMs, compactRevision, { revision: 1, idOffset: 0n }));
     return digest.toHex();

@@ -56,8 +56,9 @@ test('sessions give the same responses and digest as the reference model', () =>
           const requests = steps.map((step) => requestOf(step, opened));
           const responses = machine.apply(i + 1, timeMs, requests, 1);
           expect(responses).toEqual(model.applyRequests(timeMs, requests, 1));
-          for (const response of responses)
+          for (const response of responses) {
             if (response.type === 'sessionOpen') opened.push(response.session);
+          }
           expect(machine.sessionCount).toBe(model.state.sessions.size);
           if (i % lookEvery === 0) expect(machine.digest()).toBe(model.digest());
           const due = model.state.sessions

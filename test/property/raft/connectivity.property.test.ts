@@ -125,8 +125,9 @@ function expectOneStableLeader(world: Planted, within: number): void {
   const term = leader?.leadership.term;
   world.propose(leader, 3);
   world.run(10 * E_MS);
-  if (leader?.leading !== true || leader.leadership.term !== term)
+  if (leader?.leading !== true || leader.leadership.term !== term) {
     throw new Error(`it does not last\n${recentTrace()}`);
+  }
   const { commitIndex, last } = leader.status() ?? {};
   expect(commitIndex, `nothing commits\n${recentTrace()}`).toBe(last?.index);
   expect(

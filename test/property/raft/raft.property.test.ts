@@ -14,8 +14,9 @@ describe.each([3, 5])(
       timeout: 3_600_000,
     }, () => {
       const summaries: Summary[] = [];
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
         summaries.push(simulateWithTraceOnFailure(seed, size));
+      }
       expectCoverage(summaries);
     });
 
@@ -23,8 +24,9 @@ describe.each([3, 5])(
       timeout: 3_600_000,
     }, () => {
       const summaries: Summary[] = [];
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
         summaries.push(simulateWithTraceOnFailure(seed, size, { snapshots: true }));
+      }
       expectCoverage(summaries);
       const installs = summaries.reduce((sum, summary) => sum + summary.installs, 0);
       report(`${installs} snapshots installed in ${SEEDS} histories of ${size} nodes`);
@@ -38,8 +40,9 @@ describe.each([1, 3, 5])('%i initial voters and membership changes', (size) => {
     timeout: 3_600_000,
   }, () => {
     const summaries: Summary[] = [];
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
       summaries.push(simulateWithTraceOnFailure(seed, size, { changes: true, snapshots: seed % 2 === 0 }));
+    }
     const changes = average(summaries, (summary) => summary.changes);
     report(`${changes.toFixed(1)} memberships committed in a history, on average`);
     expect(changes).toBeGreaterThan(5);

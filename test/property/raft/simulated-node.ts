@@ -202,8 +202,9 @@ export class SimulatedNode {
       this.#world.send(message);
     }
     for (const fetch of output.fetches) this.#fetch(fetch);
-    for (const peer of output.regressedPeers)
+    for (const peer of output.regressedPeers) {
       this.#world.note(() => `${this.id} finds that ${peer} has forgotten what it held`);
+    }
     for (const settled of output.results) {
       this.#world.note(() => `${this.id} ${describeResult(settled)}`);
       this.#world.settle(this, settled);
@@ -232,8 +233,9 @@ export class SimulatedNode {
   #announce(leadership: LeadershipStatus): void {
     this.leadership = leadership;
     this.#world.note(() => `${this.id} ${describeLeadership(this.id, leadership)}`);
-    if (leadership.role === 'leader')
+    if (leadership.role === 'leader') {
       this.#world.invariants.leads(leadership.term, this.id, this.#incarnation);
+    }
   }
 
   #persist(output: RaftOutput): void {

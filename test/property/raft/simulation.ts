@@ -86,8 +86,9 @@ class Simulation implements World {
     const disks = new Map(this.#ids.map((id) => [id, new Disk(membership)]));
     this.invariants = new Invariants(disks);
     const raftOptions = optionsOf(this.random);
-    for (const [id, disk] of disks)
+    for (const [id, disk] of disks) {
       this.#nodes.set(id, new SimulatedNode(this, { ...raftOptions, id }, disk));
+    }
   }
 
   run(): Summary {
@@ -168,8 +169,9 @@ class Simulation implements World {
       const leader = running.find((node) => node.leading) ?? running[0];
       const voters = this.#ids.filter(() => this.random.chance(50));
       const learners = this.#ids.filter((id) => !voters.includes(id) && this.random.chance(30));
-      if (voters.length > 0)
+      if (voters.length > 0) {
         leader?.step({ type: 'reconfigure', membership: { voters, outgoing: [], learners } });
+      }
       this.#changeMembers();
     });
   }

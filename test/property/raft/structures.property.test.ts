@@ -55,14 +55,16 @@ function agree(termRuns: TermRuns, list: readonly number[], base: number): void 
   for (let index = 0; index <= list.length + 1; index += 1) {
     const known = index >= base && index <= list.length;
     const expected = known ? (list[index - 1] ?? 0) : null;
-    if (termRuns.termAt(index) !== expected)
+    if (termRuns.termAt(index) !== expected) {
       expect({ index, term: termRuns.termAt(index) }).toEqual({ index, term: expected });
+    }
     for (let term = 0; term <= (list.at(-1) ?? 0); term += 1) {
       const at = list.findLastIndex((each, place) => place < index && each <= term) + 1;
       const found = termRuns.lastWithTermAtMost(index, term);
       const wanted = at < base ? null : { index: at, term: list[at - 1] ?? 0 };
-      if (found?.index !== wanted?.index || found?.term !== wanted?.term)
+      if (found?.index !== wanted?.index || found?.term !== wanted?.term) {
         expect({ index, term, found }).toEqual({ index, term, found: wanted });
+      }
     }
   }
 }

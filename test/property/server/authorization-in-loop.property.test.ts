@@ -152,8 +152,9 @@ class Node {
   /** Returns the id of a new session of the other principal. */
   sessionWithAllKeys(): bigint {
     const [opened] = this.send(OPS, (id) => write(id, { type: 'sessionOpen', ttlMs: 10_000 }));
-    if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen')
+    if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen') {
       expect.unreachable('it is open');
+    }
     const { session } = opened.response;
     this.send(OPS, (id) => write(id, { type: 'txn', when: [], do: [ALL], otherwise: [] }, session));
     return session;

@@ -140,8 +140,9 @@ class Watcher {
     if (!decoded.ok) throw new Error(decoded.reason);
     expect(message.revision).toBeGreaterThan(this.#through);
     const last = this.#isOpen ? this.#batches.at(-1) : undefined;
-    if (last === undefined) this.#batches.push({ revision: message.revision, events: [...decoded.value] });
-    else {
+    if (last === undefined) {
+      this.#batches.push({ revision: message.revision, events: [...decoded.value] });
+    } else {
       expect(message.revision).toBe(last.revision);
       last.events.push(...decoded.value);
     }
@@ -195,9 +196,11 @@ function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): voi
       const from = Math.max(1, model.state.compactRevision) + above;
       watchers.push(new Watcher(step.wanted, from, model));
       fixture.watch(watchers.length, { range, filter, previous, from, progressMs, creditBytes });
-    } else if (step.do === 'credit') fixture.watches.credit(1, step.watch + 1, step.bytes);
-    else if (step.do === 'requestProgress') fixture.watches.requestProgress(1, step.watch + 1);
-    else {
+    } else if (step.do === 'credit') {
+      fixture.watches.credit(1, step.watch + 1, step.bytes);
+    } else if (step.do === 'requestProgress') {
+      fixture.watches.requestProgress(1, step.watch + 1);
+    } else {
       fixture.now += step.ms;
       fixture.store.machine.cleanUp(step.cleanUp, fixture.watches.firstUnsent);
       fixture.turn();

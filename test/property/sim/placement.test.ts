@@ -36,8 +36,9 @@ class PlacedCluster extends LinkedCluster {
 
   override observe(seen: Observation): void {
     super.observe(seen);
-    if (seen.type !== 'turned' || seen.status.role !== 'leader' || seen.status.transferTarget === null)
+    if (seen.type !== 'turned' || seen.status.role !== 'leader' || seen.status.transferTarget === null) {
       return;
+    }
     this.transfers.set(seen.status.term, nodeNameOf(seen.status.transferTarget));
   }
 

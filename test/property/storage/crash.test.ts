@@ -102,8 +102,9 @@ class Life {
   #tear(file: FileFate, before: MemoryDisk, found: MemoryDisk): void {
     const old = before.files.get(WATERMARK_FILE);
     if (file !== 'torn' || old === undefined) return;
-    for (const at of [0, SLOT_BYTES])
+    for (const at of [0, SLOT_BYTES]) {
       found.overwriteNow(WATERMARK_FILE, at + 30, old.subarray(at + 30, at + SLOT_BYTES));
+    }
   }
 
   batchInFlight(): boolean {

@@ -68,7 +68,7 @@ export const KV = [
     effect:
       'A compaction above the present revision is accepted. Nothing can be read until the store has reached that revision.',
     file: 'src/kv/operations/execute-operations.ts',
-    find: "if (revision > state.revision + 1) return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });",
+    find: "if (revision > state.revision + 1) { return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision }); }",
     replace: '',
     detector: { firstSeed: 3, simulator: { minutes: 0.1, snapshots: 'never' } },
   },

@@ -74,7 +74,7 @@ export const RECOVERY = [
     effect:
       'A node that has met the recovered cluster asks its old cluster for a place, and keeps that cluster alive.',
     file: 'src/storage/directory/data-loss.ts',
-    find: "if (former?.retired?.kind === 'superseded') return replacedByRecoveredCluster(former.incarnation, former.retired);",
+    find: "if (former?.retired?.kind === 'superseded') { return replacedByRecoveredCluster(former.incarnation, former.retired); }",
     replace: '',
     detector: { test: 'test/unit/storage/replacement.test.ts' },
   },

@@ -273,7 +273,7 @@ export const SERVER = [
     effect:
       'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
     file: 'src/server/loop/writes/write-path.ts',
-    find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);",
+    find: "for (const request of this.#forwarding.abandonBatches(peer)) { this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message); }",
     replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
     detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },

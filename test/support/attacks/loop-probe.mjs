@@ -14,8 +14,9 @@ if (dir !== undefined && process.platform === 'linux') {
   let beforeMs = mainThreadMs();
   setInterval(() => {
     const nowMs = mainThreadMs();
-    if (nowMs - beforeMs >= LONG_MS)
+    if (nowMs - beforeMs >= LONG_MS) {
       appendFileSync(path.join(dir, String(process.pid)), `${Date.now()} ${nowMs - beforeMs}\n`);
+    }
     beforeMs = nowMs;
   }, LOOK_EVERY_MS).unref();
 }

@@ -10,8 +10,9 @@ const HELLO = [0, 1, 1, 'attack', null];
 export function pack(value) {
   if (value === null) return Buffer.of(0xc0);
   if (typeof value === 'boolean') return Buffer.of(value ? 0xc3 : 0xc2);
-  if (typeof value === 'number')
+  if (typeof value === 'number') {
     return value < 0x80 ? Buffer.of(value) : Buffer.concat([Buffer.of(0xce), uint(value, 4)]);
+  }
   if (typeof value === 'string') return withHeader(0xdb, Buffer.from(value));
   if (value instanceof Uint8Array) return withHeader(0xc6, value);
   return Buffer.concat([Buffer.of(0xdd), uint(value.length, 4), ...value.map(pack)]);

@@ -37,8 +37,9 @@ export async function findEngine(print) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
   if (missingOf(ENGINE_PROGRAMS).length === 0) return null;
   const missing = await provide(ENGINE_PROGRAMS, print);
-  if (missing.length > 0)
+  if (missing.length > 0) {
     throw new EngineMissing(`Cannot connect to a Docker Engine. ${howToInstall(missing)}`);
+  }
   // Debian starts the service after installation, if the system has services.
   const second = await askEngine();
   return 'host' in second ? second : null;
@@ -46,10 +47,11 @@ export async function findEngine(print) {
 
 /** @returns {Promise<Engine | { readonly advice: string }>} */
 async function askEngine() {
-  if (findProgram('docker') === null)
+  if (findProgram('docker') === null) {
     return {
       advice: 'Docker is not installed. Install and start it, and add this user to the group docker.',
     };
+  }
   try {
     await run('docker', ['version', '--format', '{{.Server.Version}}'], { timeoutMs: RESPONSE_TIMEOUT_MS });
     const host = await run('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']);

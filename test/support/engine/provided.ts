@@ -4,7 +4,8 @@ export { LABEL } from './cleanup.mjs';
 /** Returns the image that was built from cluster/Dockerfile. */
 export function nodeImage(): string {
   const image = process.env['QUORATE_TEST_IMAGE'];
-  if (image === undefined)
+  if (image === undefined) {
     throw new Error('QUORATE_TEST_IMAGE is not set: run container tests by npm run test:containers');
+  }
   return image;
 }

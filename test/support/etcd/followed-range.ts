@@ -41,8 +41,9 @@ export class FollowedRange implements Disposable {
     if (canceled) this.violations.push(`the watch was cancelled: ${reason}`);
     const revisions = new Set(events.map(({ kv }) => kv?.mod_revision ?? 0));
     for (const revision of revisions) {
-      if (revision <= this.revision)
+      if (revision <= this.revision) {
         this.violations.push(`revision ${revision} was reported after ${this.revision}`);
+      }
       this.reported.add(revision);
       this.revision = revision;
     }

@@ -50,8 +50,9 @@ export async function repeatCalls({ address, localAddress, path, message, count,
   const send = () => {
     if (isOver()) return void socket.destroy();
     const frames = [];
-    for (open = 0; open < count; open += 1, stream += 2)
+    for (open = 0; open < count; open += 1, stream += 2) {
       frames.push(frame(HEADERS, END_HEADERS, stream, headers), frame(DATA, END_STREAM, stream, data));
+    }
     socket.write(Buffer.concat(frames));
   };
   let received = Buffer.alloc(0);
@@ -94,8 +95,9 @@ export async function beginCalls({ address, localAddress, method, path, count, b
   socket.write(frame(SETTINGS, ACK, 0, Buffer.alloc(0)));
   for (let stream = 1; stream < 2 * count && !socket.destroyed; stream += 2) {
     const frames = [frame(HEADERS, END_HEADERS, stream, headers)];
-    for (let at = 0; at < body.length; at += FRAME_BYTES)
+    for (let at = 0; at < body.length; at += FRAME_BYTES) {
       frames.push(frame(DATA, 0, stream, body.subarray(at, at + FRAME_BYTES)));
+    }
     await send(Buffer.concat(frames));
   }
   return socket;

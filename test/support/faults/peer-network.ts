@@ -58,8 +58,9 @@ export class PeerNetwork {
   /** Opens the links between nodes for which `reachability` returns true, and closes the others. */
   shape(reachability: (to: string, from: string) => boolean): void {
     for (const from of this.#ids) {
-      for (const to of this.#ids)
+      for (const to of this.#ids) {
         if (from !== to) this.lane(from, to).setCondition(reachability(to, from) ? PASS : HOLD);
+      }
     }
   }
 

@@ -307,8 +307,9 @@ export class Cluster {
 
   get #faults() {
     const { faults } = this.backend;
-    if (faults === null)
+    if (faults === null) {
       throw new Error('this cluster has no proxies: start it with the options of withFaults()');
+    }
     return faults;
   }
 

@@ -82,8 +82,9 @@ export class Processes {
     const faults = (await options.faults?.(group.dir, addresses)) ?? null;
     const processes = new Processes(group, faults, options);
     if (tls) await (faults?.certify(processes.#certs) ?? makeKeys(processes.#certs, addresses));
-    for (const [index, address] of addresses.entries())
+    for (const [index, address] of addresses.entries()) {
       processes.#add(address, peersOf(addresses), dataDirs[index]);
+    }
     return processes;
   }
 

@@ -125,8 +125,9 @@ function response(operation: Operation, words: Words, revision: number): Operati
   }
   if (type === 'increment') return { type, revision, value: BigInt(words.take().replace('=', '')) };
   if (type === 'compact') return { type, revision, compactRevision: operation.revision };
-  if (type === 'leaseGrant' || type === 'leaseRenew' || type === 'leaseRevoke')
+  if (type === 'leaseGrant' || type === 'leaseRenew' || type === 'leaseRevoke') {
     return leaseResponse(operation, words, revision);
+  }
   if (type === 'fenceSet' || type === 'fenceRemove') return fenceResponse(operation, words, revision);
   if (type !== 'txn') throw new Error(`no drawing of ${type}`);
   if (words.takeIf('no')) return { type, revision, succeeded: false, results: [] };
@@ -141,11 +142,13 @@ function failure(operation: Operation, words: Words): Failure {
   if (words.takeIf('compacted')) return { code: 'COMPACTED', compactRevision: words.number() };
   if (words.takeIf('future')) return { code: 'FUTURE_REVISION', revision: words.number() };
   if (words.takeIf('gone')) return noLease(operation);
-  if (words.takeIf('fenced'))
+  if (words.takeIf('fenced')) {
     return { code: 'FENCED', current: words.takeIf('none') ? null : words.number() };
+  }
   if (operation.type === 'put') return { code: 'CONFLICT', current: record(operation.key, words.take()) };
-  if (operation.type === 'delete')
+  if (operation.type === 'delete') {
     return { code: 'CONFLICT', current: record(operation.target.start, words.take()) };
+  }
   throw new Error(`a rejection that ${operation.type} does not know`);
 }
 
@@ -153,8 +156,9 @@ function failure(operation: Operation, words: Words): Failure {
 function noLease(operation: Operation): Failure {
   if (operation.type === 'leaseRevoke') return { code: 'LEASE_NOT_FOUND', lease: operation.id };
   const put = operation.type === 'txn' ? operation.do[0] : operation;
-  if (put?.type !== 'put' || typeof put.lease !== 'bigint')
+  if (put?.type !== 'put' || typeof put.lease !== 'bigint') {
     throw new Error('a rejection that names no lease');
+  }
   const cause = { code: 'LEASE_NOT_FOUND', lease: put.lease } as const;
   return operation.type === 'txn' ? { code: 'TXN_FAILED', at: 'do[0]', cause } : cause;
 }

@@ -93,8 +93,9 @@ export class MutationRunner {
     for (const [index, job] of jobs.entries()) {
       const outcome = await runner.run(job);
       if (outcome.type === 'held') continue;
-      if (outcome.type === 'stuck')
+      if (outcome.type === 'stuck') {
         return { type: 'missed', why: `seed ${job.seed} did not end: ${outcome.why}` };
+      }
       if (MISSING_NAME.test(outcome.message)) return staleEdit(outcome.message);
       if (invariant !== undefined && outcome.signature !== invariant) continue;
       const key = JSON.stringify(job);
@@ -149,8 +150,9 @@ async function runTests(mutant, file, seeds) {
     }
     const crash = failed.failureMessages?.find((message) => MISSING_NAME.test(message));
     if (crash !== undefined) return staleEdit(crash);
-    if (index > 0 && !(await reportOf(null, file, seed)).success)
+    if (index > 0 && !(await reportOf(null, file, seed)).success) {
       throw new Error(`${file} also fails without ${mutant.name}, with QUORATE_SEED=${seed}`);
+    }
     return { type: 'found', by: file, what: failed.fullName, seed, tries: index + 1 };
   }
   return { type: 'missed', why: `${file} passes` };
@@ -181,8 +183,9 @@ async function reportOf(mutant, file, seed) {
 
 /** Returns one line about a run. @param {string} name of the mutant @param {Result} result */
 export function lineOf(name, result) {
-  if (result.type !== 'found')
+  if (result.type !== 'found') {
     return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no detector'}: ${result.why}`;
+  }
   const seed = result.by.startsWith('test/unit/') ? '' : `, seed ${result.seed} (try ${result.tries})`;
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }

@@ -11,10 +11,11 @@ export class PowerCutsUnsupported extends Error {
 
 /** Installs missing tools if run as root on Debian. @param {(line: string) => void} print each package, before */
 export async function provideDiskTools(print) {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) {
     throw new PowerCutsUnsupported(
       'It needs its own disks (loop devices, XFS), which requires root on Linux.',
     );
+  }
   const missing = await provide([...DISK_TOOLS, COMPILER], print);
   if (missing.length > 0) throw new PowerCutsUnsupported(howToInstall(missing));
 }

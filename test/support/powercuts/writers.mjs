@@ -71,10 +71,13 @@ export async function findLostWrites(db, notes) {
   for await (const entry of db.scan({ prefix: PREFIX })) {
     const { key, modRevision } = entry;
     const revision = notes.get(key) ?? modRevision;
-    if (modRevision !== revision)
+    if (modRevision !== revision) {
       missed.set(key, `${key} has revision ${modRevision}, acknowledged was ${revision}`);
-    else if (entry.text() !== valueOf(key)) missed.set(key, `${key} has another value`);
-    else missed.delete(key);
+    } else if (entry.text() !== valueOf(key)) {
+      missed.set(key, `${key} has another value`);
+    } else {
+      missed.delete(key);
+    }
   }
   return [...missed.values()];
 }

@@ -28,10 +28,11 @@ export async function provideFromConda({ name, packages, programs }) {
   const missing = () => programs.filter((program) => !existsSync(path.join(bin, program))).join(', ');
   if (missing() === '') return bin;
   const installer = INSTALLERS.map(findProgram).find((found) => found !== null);
-  if (installer === undefined)
+  if (installer === undefined) {
     throw new Error(
       `Not found in ${bin}: ${missing()}. Put the programs there, or put one of ${INSTALLERS.join(', ')} on the PATH, which then gets them from conda-forge.`,
     );
+  }
   // Packages can contain the path of their directory, so it cannot be filled elsewhere and renamed.
   await rm(dir, { recursive: true, force: true });
   const args = ['create', '-y', '-q', '-p', dir, '--override-channels', '-c', 'conda-forge', ...packages];

@@ -30,8 +30,9 @@ export async function newestEtcd() {
   } catch (cause) {
     const whyNotNewest = linesOf(String(cause)).at(-1) ?? '';
     const installed = findProgram('etcd');
-    if (installed === null)
+    if (installed === null) {
       throw new Error(`etcd is not installed, and the download failed: ${whyNotNewest}`, { cause });
+    }
     return { ...(await describeEtcd(installed)), whyNotNewest };
   }
 }
@@ -47,8 +48,9 @@ export async function newestEtcdctl() {
  */
 export async function etcdToCompareAccess() {
   const { program, version, whyNotNewest } = await newestEtcd();
-  if (/^3\.[0-4]\./u.test(version))
+  if (/^3\.[0-4]\./u.test(version)) {
     throw new Error(`only etcd ${version} is there: ${whyNotNewest ?? `delete ${UNPACKED}`}`);
+  }
   return program;
 }
 

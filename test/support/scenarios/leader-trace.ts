@@ -103,8 +103,9 @@ export class LeaderTrace {
   #noTermBack(node: string, before: LeaderObservation['status'], now: LeaderObservation['status']): void {
     const restarted = now.uptimeMs < before.uptimeMs;
     const lowerBound = restarted ? this.#newestLedBy(node) : before.term;
-    if (now.term < lowerBound)
+    if (now.term < lowerBound) {
       this.#violations.add(`${node} went back from term ${lowerBound} to ${now.term}`);
+    }
   }
 
   #newestLedBy(node: string): number {

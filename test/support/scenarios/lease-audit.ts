@@ -158,8 +158,9 @@ export class LeaseAudit {
       if (!(records instanceof QuorateError)) {
         const there = records.filter((record) => record !== undefined).length;
         if (there === 0) return this.#ended(held);
-        if (there < held.keys.length)
+        if (there < held.keys.length) {
           this.#context.addViolation(`${there} keys of lease ${held.id} were left`);
+        }
       }
       await this.#context.sleep(LOOK_EVERY_MS);
     }
@@ -181,8 +182,9 @@ export class LeaseAudit {
 
   #isGone({ id, ttlMs, livesUntilMs }: Held, how: string): void {
     const earlyMs = livesUntilMs - this.#context.now;
-    if (earlyMs > 0)
+    if (earlyMs > 0) {
       this.#context.addViolation(`${how}: lease ${id} of ${ttlMs} ms ended ${Math.ceil(earlyMs)} ms early`);
+    }
   }
 }
 

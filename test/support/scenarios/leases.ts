@@ -64,8 +64,9 @@ export const leasesAcrossFailover: Scenario = {
     }
     await audit.end(KILLS * TOGETHER);
     context.proveKills(KILLS);
-    if (kept.lost.aborted)
+    if (kept.lost.aborted) {
       context.addViolation(`the lease that was kept alive is lost: ${String(kept.lost.reason)}`);
+    }
     context.require('keys of the lease that is kept alive', (await db.leases.get(kept.id))?.keyCount ?? 0, {
       atLeast: 1,
     });
@@ -147,8 +148,9 @@ export const leasesTogether: Scenario = {
     const withKeys = leases.filter((_, place) => place % KEY_EVERY === 0);
     const putting = async (_: unknown, lane: number): Promise<void> => {
       const client = context.client({ name: `crowd-${lane}`, timeoutMs: 5_000, sessions: true });
-      for (let lease = withKeys.pop(); lease !== undefined; lease = withKeys.pop())
+      for (let lease = withKeys.pop(); lease !== undefined; lease = withKeys.pop()) {
         await client.ask({ type: 'write', operation: putWith(lease, `crowd/${lease}`) });
+      }
       await client.close();
     };
     await Promise.all(Array.from({ length: PUTTING_LANES }, putting));
@@ -173,7 +175,8 @@ async function someLease(db: Database): Promise<boolean> {
 
 async function keysOfCrowd(db: Database): Promise<number> {
   let count = 0;
-  for await (const entry of db.scan({ prefix: 'crowd/' }, { keysOnly: true }))
+  for await (const entry of db.scan({ prefix: 'crowd/' }, { keysOnly: true })) {
     count += entry.key === '' ? 0 : 1;
+  }
   return count;
 }

@@ -22,7 +22,9 @@ for await (const line of createInterface({ input: process.stdin })) {
     // Does the same as db.lock, but without waiting.
     token = (await db.put(waitQueue, waitQueue, { sequential: true, lease })).revision;
     say({ token });
-  } else say({ code: await written(value) });
+  } else {
+    say({ code: await written(value) });
+  }
 }
 process.exit(0);
 

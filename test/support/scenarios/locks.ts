@@ -40,16 +40,18 @@ export const holderPaused: Scenario = {
     const token = revisionOf(await client.ask({ type: 'write', operation: sequentialPut(lease) }));
     if (token === null || token <= stale) throw new Error(`token ${token} is not above ${stale}`);
     const write = guardedPut(token, 'second');
-    while (revisionOf(await client.ask({ type: 'write', operation: write })) === null)
+    while (revisionOf(await client.ask({ type: 'write', operation: write })) === null) {
       await context.sleep(20);
+    }
     context.measureMs('another client held the lock after', context.now - pausedMs, {
       atMost: TTL_MS + MAX_LATENESS_MS,
     });
 
     first.resume();
     const rejection = await first.write(stale, 'stale');
-    if (rejection !== 'FENCED')
+    if (rejection !== 'FENCED') {
       context.addViolation(`a stale token was answered with ${rejection ?? 'a write'}`);
+    }
     const entry = await db.get(GUARDED);
     if (entry?.text() !== 'second') context.addViolation(`guarded holds ${entry?.text() ?? 'nothing'}`);
     await client.close();

@@ -109,8 +109,9 @@ export const idleWatchers: Scenario = {
     await context.sleep(1_000);
     const { heard, ended } = await crowd.takeReport();
     const wrong = heard.length === told.size && heard.every(([key, at]) => told.get(key) === at);
-    if (!wrong)
+    if (!wrong) {
       context.addViolation(`${told.size} of them were written to, and ${heard.length} have heard something`);
+    }
     if (ended.length > 0) context.addViolation(`${ended.length} were given up: ${ended[0]}`);
     context.prove('somebody was told', () => heard.length > 0);
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
@@ -133,8 +134,9 @@ async function tellSome(context: ScenarioContext): Promise<ReadonlyMap<string, n
     const put = { type: 'put', key: Buffer.from(key), value: Buffer.from('x') } as const;
     const operation = { ...put, conditions: [], returnPrevious: false };
     const response = await client.ask({ type: 'write', operation });
-    if (response.type === 'writeResponse' && response.response.type === 'put')
+    if (response.type === 'writeResponse' && response.response.type === 'put') {
       told.set(key, response.response.revision);
+    }
   }
   await client.close();
   return told;

@@ -60,8 +60,9 @@ export class RecordingClient {
     const callId = this.#recorder.begin(`${name}.${this.#lives}`, pinnedTo?.id ?? null, asked);
     const response = await this.#hear(asked);
     this.#recorder.end(callId, response);
-    if (response.type === 'error' && response.applied === 'unknown' && asked.type === 'write')
+    if (response.type === 'error' && response.applied === 'unknown' && asked.type === 'write') {
       this.#lives += 1;
+    }
     return response;
   }
 
@@ -95,8 +96,9 @@ export class RecordingClient {
     for (;;) {
       try {
         const response = await this.#driver.call(work, { timeoutMs: RESOLVE_TIMEOUT_MS, signal: undefined });
-        if (response.type !== 'writeResponse' || response.response.type !== 'resolve')
+        if (response.type !== 'writeResponse' || response.response.type !== 'resolve') {
           return heardFrom(response);
+        }
         const { resolution } = response.response;
         if (resolution.type === 'never') return { type: 'error', code: 'WRITE_CANCELED', applied: 'no' };
         return { type: 'writeResponse', response: resolution.response };

@@ -327,8 +327,9 @@ export class ScenarioContext {
 
   /** Records a measure and returns one sentence for each limit that it breaks. */
   #add(what: string, value: number, unit: Measure['unit'], { atMost, atLeast }: Limits): readonly string[] {
-    if (Number.isNaN(value) || (atLeast === 0 && atMost === undefined))
+    if (Number.isNaN(value) || (atLeast === 0 && atMost === undefined)) {
       throw new Error(`the check "${what}" cannot fail: its value is ${value}, its lower limit ${atLeast}`);
+    }
     this.measures.push({ what, value, unit, atMost: atMost ?? null, atLeast: atLeast ?? null });
     const shown = `${what}: ${Math.round(value)} ${unit}`.trimEnd();
     const allowance = unit === 'ms' ? LATE_STEPS * this.#lateness.worstMs : 0;

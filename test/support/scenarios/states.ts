@@ -71,11 +71,13 @@ export const restored: Scenario = {
         context.require('acknowledged puts that are there', right.length, { atLeast: KEYS });
         const old = await newestRevision(context);
         const rejected = await db.get(key(0), { atRevision: old }).catch((error: unknown) => error);
-        if (!QuorateError.is(rejected) || rejected.code !== 'COMPACTED')
+        if (!QuorateError.is(rejected) || rejected.code !== 'COMPACTED') {
           context.addViolation(`revision ${old} of the old cluster is answered: ${String(rejected)}`);
+        }
         const { revision } = await db.put(key(0), 'new');
-        if (revision <= (await newestRevision(context)))
+        if (revision <= (await newestRevision(context))) {
           context.addViolation(`revision ${revision} comes twice`);
+        }
       });
     } finally {
       await rm(dir, { recursive: true });

@@ -38,8 +38,9 @@ function durability(history: History, log: CommittedLog): readonly string[] {
   }
   for (const [name, found] of stored) {
     const count = promised.possible.get(name) ?? 0;
-    if (found > count)
+    if (found > count) {
       violations.push(`${name}: in the log ${found} times, and at most ${count} were not rejected`);
+    }
   }
   return violations;
 }

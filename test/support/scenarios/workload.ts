@@ -113,8 +113,9 @@ class Script {
     const draw = this.#from + Math.random() * (100 - this.#from);
     if (draw < 25) return this.#put(key, []);
     if (draw < 40) return this.#put(key, this.#conditions(key));
-    if (draw < 50)
+    if (draw < 50) {
       return write({ type: 'increment', key: this.#pick(COUNTERS), by: BigInt(1 + this.#place) });
+    }
     if (draw < FIRST_READ) {
       return write({
         type: 'delete',
@@ -158,8 +159,9 @@ class Script {
 
 /** The revision of the key's record, according to the response. */
 function revisionIn(response: RecordedResponse): number | null {
-  if (response.type === 'writeResponse' && response.response.type === 'put')
+  if (response.type === 'writeResponse' && response.response.type === 'put') {
     return response.response.revision;
+  }
   if (response.type !== 'readResponse' || response.response.result.type !== 'get') return null;
   return response.response.result.records[0]?.modRevision ?? null;
 }

@@ -246,8 +246,9 @@ async function everyLink(
   nodes: readonly FaultNode[],
   make: (each: ReturnType<typeof link>) => Promise<void>,
 ): Promise<void> {
-  for (const [place, node] of nodes.entries())
+  for (const [place, node] of nodes.entries()) {
     for (const other of nodes.slice(place + 1)) await make(link(node, other));
+  }
 }
 
 function at(order: readonly FaultNode[], place: number): FaultNode {

@@ -66,8 +66,9 @@ export class Reporter extends DefaultReporter {
     for (const failed of [
       file.errors(),
       ...[...file.children.allTests('failed')].map((test) => test.result().errors),
-    ])
+    ]) {
       for (const { message } of failed ?? []) this.log(`      ${message.slice(0, ERROR_CHARACTERS)}`);
+    }
   }
 
   /** Vitest calls this after it has printed the errors. The test command prints the summary. @override */

@@ -60,8 +60,9 @@ export class ElectionTrial {
     const tookMs = performance.now() - since;
     await gone;
     await node?.start();
-    if (fault === 'killed') this.#launch();
-    else {
+    if (fault === 'killed') {
+      this.#launch();
+    } else {
       program.child.kill('SIGCONT');
       await waitFor(
         'the stale leader rejected',
@@ -88,8 +89,9 @@ export class ElectionTrial {
       for await (const batch of db.watch(ELECTION, { from: 1, progress: 100 })) {
         for (const { entry } of batch.events) {
           const token = Number(entry?.text());
-          if (token < highest)
+          if (token < highest) {
             violations.push(`${token} wrote after ${highest}, at revision ${batch.revision}`);
+          }
           highest = Math.max(highest, token);
         }
         if (batch.revision >= revision) break;

@@ -48,8 +48,9 @@ async function commitOfRecording(version) {
   const [commit, parent] = linesOf(found).at(-1)?.split(' ') ?? [];
   if (commit === undefined) throw new Error(`No commit has the recording of ${version}. Commit it.`);
   // The oldest commit of a shallow clone seems to add every file.
-  if (parent === undefined && (await git('rev-parse', '--is-shallow-repository')) === 'true')
+  if (parent === undefined && (await git('rev-parse', '--is-shallow-repository')) === 'true') {
     throw new Error(`This clone may lack the commit of version ${version}. Run: git fetch --unshallow`);
+  }
   return commit;
 }
 

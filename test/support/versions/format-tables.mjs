@@ -29,8 +29,9 @@ export async function formatTables() {
  * @param {Schema} schema @returns {string[]}
  */
 function fieldsOf({ type, entries, wrapped, item, options }, at = '') {
-  if (entries !== undefined)
+  if (entries !== undefined) {
     return Object.entries(entries).flatMap(([name, field]) => fieldsOf(field, `${at}.${name}`));
+  }
   if (wrapped !== undefined) return fieldsOf(wrapped, `${at}?`);
   if (item !== undefined) return fieldsOf(item, `${at}[]`);
   return options?.flatMap((option) => fieldsOf(option, at)) ?? [`${at} ${type}`];

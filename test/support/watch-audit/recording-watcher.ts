@@ -119,8 +119,9 @@ export class RecordingWatcher implements WatchHistory {
   #told(batch: WatchBatch): void {
     const { revision } = batch;
     this.#through = Math.max(this.#through, revision);
-    if (batch.type === 'progress') this.notifications.push({ type: 'through', revision });
-    else {
+    if (batch.type === 'progress') {
+      this.notifications.push({ type: 'through', revision });
+    } else {
       const events = batch.events.map((event) => shortened(wireEvent(event, revision)));
       this.notifications.push({ type: 'batch', revision, events: formatEvents(events, this.previous) });
       this.onBatch(revision);

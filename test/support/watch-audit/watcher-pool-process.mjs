@@ -78,8 +78,9 @@ function join() {
         const again = () =>
           socket.send(encodeClientMessages([watchOf(connection, watch, due[watch] ?? from)]));
         setTimeout(again, RETRY_MS);
-      } else if (message.type === 'failed') ended.push(`watch ${connection}/${message.id}: ${message.code}`);
-      else if (message.type === 'events') {
+      } else if (message.type === 'failed') {
+        ended.push(`watch ${connection}/${message.id}: ${message.code}`);
+      } else if (message.type === 'events') {
         const at = performance.timeOrigin + performance.now();
         for (const id of message.ids) {
           due[id - 1] = message.revision + 1;

@@ -51,8 +51,9 @@ export class Writers {
     const made = this.#made.toSorted((a, b) => a.revision - b.revision);
     for (const [place, { revision }] of made.entries()) {
       const before = made[place - 1]?.revision ?? revision - 1;
-      if (revision !== before + 1)
+      if (revision !== before + 1) {
         throw new Error(`nobody knows of a revision between ${before} and ${revision}`);
+      }
     }
     return made;
   }

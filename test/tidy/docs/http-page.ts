@@ -45,7 +45,7 @@ function parameterRows(): readonly (readonly string[])[] {
     string,
     { readonly usage: string; readonly meaning: string; readonly paths: Set<string> }
   >();
-  for (const route of Object.values(ROUTES))
+  for (const route of Object.values(ROUTES)) {
     for (const { name, required, description, schema } of queryParametersOf(route)) {
       const { type, minimum, maximum = Number.MAX_SAFE_INTEGER } = schema;
       const usage = type === 'boolean' ? name : `${name}=${type === 'integer' ? 'N' : '…'}`;
@@ -61,6 +61,7 @@ function parameterRows(): readonly (readonly string[])[] {
       const row = rows.get(usage + meaning) ?? { usage, meaning, paths: new Set() };
       rows.set(usage + meaning, { ...row, paths: row.paths.add(route.path) });
     }
+  }
   return [...rows.values()]
     .toSorted((a, b) => a.usage.localeCompare(b.usage, 'en'))
     .map(({ usage, meaning, paths }) => [

@@ -18,8 +18,9 @@ function problemsOf(row: string): readonly string[] {
   if (!titles.some((line) => line.includes(title))) problems.push(`${testFile} has no test "${title}"`);
   for (const mutant of mutants === 'defense in depth' ? [] : mutants.split(', ')) {
     const detector = MUTANTS.find((each) => `\`${each.name}\`` === mutant)?.detector;
-    if (detector === undefined || 'nothing' in detector)
+    if (detector === undefined || 'nothing' in detector) {
       problems.push(`${mutant} is not a mutant with a detector`);
+    }
   }
   return problems;
 }

@@ -30,19 +30,21 @@ function codeIn(path: string, text: string): readonly string[] {
 
 function unknownWords(words: readonly string[], command: Command): readonly string[] {
   const [first = '', ...rest] = words;
-  if (first === 'help')
+  if (first === 'help') {
     return unknownWords(
       rest.filter((word) => word !== '--all'),
       command,
     );
+  }
   const inner = command.commands.find((each) => each.name() === first || each.aliases().includes(first));
   if (inner !== undefined) return unknownWords(rest, inner);
   // Commander has no public way to ask for the subcommand that may be left out.
   const implied = command.commands.find(
     (each) => each.name() === Reflect.get(command, '_defaultCommandName'),
   );
-  if (implied !== undefined && (first.startsWith('-') || implied.registeredArguments.length > 0))
+  if (implied !== undefined && (first.startsWith('-') || implied.registeredArguments.length > 0)) {
     return unknownWords(words, implied);
+  }
   const needsSubcommand = command.commands.length > 0 && command.registeredArguments.length === 0;
   if (needsSubcommand && /^[a-z-]+$/u.test(first) && !first.startsWith('-')) return [first];
   const known = new Set(['--help', '-h', ...flagsOf(command)]);

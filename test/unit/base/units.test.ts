@@ -23,8 +23,9 @@ function inputsOf(command: Command, path: string): readonly Input[] {
   }));
   for (const option of command.options) {
     // The flag of a setting passes its text on to the settings table.
-    if (option.parseArg === undefined && SETTINGS.some(({ key }) => toFlagName(key) === option.long))
+    if (option.parseArg === undefined && SETTINGS.some(({ key }) => toFlagName(key) === option.long)) {
       continue;
+    }
     const name = `${path} ${option.flags}`;
     inputs.push({ name, parse: (text) => option.parseArg?.(text, undefined) });
     const variable = /\[(QUORATE_\w+)\]$/u.exec(option.description)?.[1];
@@ -113,15 +114,25 @@ describe.each([
     const value = Number.parseInt(first, 10) / (unit ?? 1);
     for (const text of row) expect(valueOf(input, text), text).toBe(value);
     expect(valueOf(input, String(value))).toBe(unit === undefined ? null : value);
-    for (const text of [`-${first}`, `${first}x`, first + first, '4e3', '4S', '16KB', '9'.repeat(20) + first])
+    for (const text of [
+      `-${first}`,
+      `${first}x`,
+      first + first,
+      '4e3',
+      '4S',
+      '16KB',
+      '9'.repeat(20) + first,
+    ]) {
       expect(valueOf(input, text), text).toBeNull();
+    }
   });
 });
 
 test('no other input reads a unit', () => {
   const others = INPUTS.filter((input) => !DURATIONS.includes(input) && !SIZES.includes(input));
-  for (const text of ['4s', '1h', '1MiB'])
+  for (const text of ['4s', '1h', '1MiB']) {
     expect(others.filter((input) => Number.isFinite(valueOf(input, text)))).toEqual([]);
+  }
 });
 
 test('a duration that would overflow a timer is accepted only for lifetimes and ages', () => {

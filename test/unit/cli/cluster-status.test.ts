@@ -230,6 +230,7 @@ test('a node that also responds behind a load balancer is reported with its own 
   const status = knownStatus('n1', { members: membersFor('n1') });
   const responses = ['balancer:1', 'at-n1:1'].map((client) => ({ client, status, error: null }));
 
-  for (const each of [responses, responses.toReversed()])
+  for (const each of [responses, responses.toReversed()]) {
     expect(buildReport(each, new Map()).nodes[0]?.client).toBe('at-n1:1');
+  }
 });

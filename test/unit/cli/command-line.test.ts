@@ -36,8 +36,9 @@ async function quorate(line: string, input: string | Buffer = '') {
 
 async function contents(): Promise<unknown[]> {
   const found = [];
-  for await (const { keyBytes, value, remainingMs } of db.scan({ prefix: '', includeInternal: true }))
+  for await (const { keyBytes, value, remainingMs } of db.scan({ prefix: '', includeInternal: true })) {
     found.push([keyBytes, value, remainingMs !== undefined]);
+  }
   return found;
 }
 

@@ -479,8 +479,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
   ])('%s', (_, ill, causes, well) => {
     expect(causesIn(ill)).toEqual(causes);
     expect(causesIn(well)).toEqual([]);
-    for (const { command } of examine(clusterOf(ill)))
+    for (const { command } of examine(clusterOf(ill))) {
       if (command !== null) expect(command).toMatch(SAFE_COMMAND);
+    }
   });
 
   test('a cluster of two nodes gets a warning, because the loss of one disk causes quorum loss', () => {

@@ -116,8 +116,9 @@ test.each([
   ['a transaction of etcdctl', 'mod("a") > "0"\n\nput a 1\n\n\n', 'etcdctl txn works'],
 ])('every command says what to do with %s', async (_, content, advice) => {
   const file = await fileWith(content);
-  for (const command of [...READERS, 'config print --config'])
+  for (const command of [...READERS, 'config print --config']) {
     expect((await quorate(`${command} ${file}`)).err, command).toContain(advice);
+  }
   expect(store.revision).toBe(1);
 });
 
@@ -135,6 +136,7 @@ test.each([
 test('every command says how to import a data directory of etcd', async () => {
   const file = await fileWith('', 'member/snap/db');
   const restore = `snapshot restore --dir ${dir}/new --cluster new --peers n1=127.0.0.1:7401`;
-  for (const command of [...READERS, restore])
+  for (const command of [...READERS, restore]) {
     expect((await quorate(`${command} ${dir}`)).err, command).toContain(`--from-snapshot ${file}`);
+  }
 });

@@ -77,8 +77,9 @@ test('a download to a file is rejected if a bit is flipped, or if it is truncate
   const flipped = [30, whole.length >> 1, whole.length - 1].map((at) =>
     whole.with(at, whole.readUInt8(at) ^ 1),
   );
-  for (const bytes of [...flipped, whole.subarray(0, -1), Buffer.concat([whole, whole])])
+  for (const bytes of [...flipped, whole.subarray(0, -1), Buffer.concat([whole, whole])]) {
     await expect(writeSnapshotFile(file, Readable.from([bytes]))).rejects.toMatchObject({ code: 'CORRUPT' });
+  }
 });
 
 test('a save fails if the reader of its output has exited', async () => {

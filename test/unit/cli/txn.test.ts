@@ -42,8 +42,9 @@ test('compact without a revision removes the whole history, including the last r
   await using store = await StoreNode.start();
   await quorate(store, 'txn', '{"do":[{"put":"a","value":"x"}]}');
   await quorate(store, 'txn', '{"do":[{"delete":"a"}]}');
-  for (const time of ['first', 'second'])
+  for (const time of ['first', 'second']) {
     expect(await quorate(store, 'compact'), time).toEqual({ code: 0, out: '4\n', err: '' });
+  }
 });
 
 test('txn exits with 4 if a comparison fails and there is no otherwise branch, and with 2 for invalid input', async () => {

@@ -203,8 +203,9 @@ describe.each<
   ['msgpack(schema)', msgpack(USER), ANN, { name: 'ann' }, { name: 'ann' }],
 ])('%s', (_, codec, written, read, asJson) => {
   function expectDecoded(entry: Found): void {
-    for (const each of [entry, copyOf(entry), structuredClone(entry)])
+    for (const each of [entry, copyOf(entry), structuredClone(entry)]) {
       expect(each).toHaveProperty('value', read);
+    }
     expect(JSON.parse(JSON.stringify(entry))).toHaveProperty('value', asJson);
     expect(inspect(entry)).not.toContain('secret');
     expect('valueBytes' in copyOf(entry)).toBe(codec === undefined);

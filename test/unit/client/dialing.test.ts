@@ -82,7 +82,8 @@ test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the
 
 function portOf(server: Server): number {
   const address = server.address();
-  if (address === null || typeof address === 'string')
+  if (address === null || typeof address === 'string') {
     throw new Error('the listener is bound but has no TCP address');
+  }
   return address.port;
 }

@@ -53,8 +53,9 @@ class FullShare {
           const { requests } = decodeEnvelope(
             encodeEnvelope(0, [{ ...write, principal: 'user:a', credential: '' }]),
           );
-          for (const response of machine.apply(machine.appliedIndex + 1, 0, requests))
+          for (const response of machine.apply(machine.appliedIndex + 1, 0, requests)) {
             fixture.receive(address, { type: 'writeResponse', id: write.id, term: 1, response });
+          }
         }
       }
     }

@@ -216,8 +216,9 @@ describe('a client that has seen revision 50', () => {
     );
     fixture.advanceWithPongs(500);
     const local = fixture.submit(LOCAL_READ);
-    for (const address of ALL)
+    for (const address of ALL) {
       fixture.receive(address, putResponse(early, 51), readResponse(local, 'local', 3));
+    }
     expect([early, read, local].map((id) => fixture.result(id))).toEqual(['ok', 'ok', 'ok']);
   });
 

@@ -72,8 +72,9 @@ class Sites {
   }
 
   #receiveAll(): void {
-    for (const address of this.fixture.connections.keys())
+    for (const address of this.fixture.connections.keys()) {
       for (const message of this.fixture.framesTo(address).flat()) this.#receive(address, message);
+    }
   }
 
   #receive(address: string, message: ClientMessage): void {
@@ -86,8 +87,9 @@ class Sites {
     const say = (response: ServerMessage): void =>
       void this.#inTransit.push({ at: this.fixture.now + node.roundTripMs, connection, message: response });
     const welcome = { protocol: 1, clusterId: 'c1', topology: topology(1, 'n1'), limits: LIMITS };
-    if (message.type === 'hello')
+    if (message.type === 'hello') {
       say({ type: 'welcome', originalClusters: [], ...welcome, nodeId: nodeAt(address), revision });
+    }
     if (message.type === 'ping') say({ type: 'pong', nonce: message.nonce, revision });
     if (message.type === 'requestProgress') say({ type: 'progress', id: message.id, revision });
     if (message.type === 'read' || message.type === 'write') node.requests += 1;

@@ -146,8 +146,9 @@ test('a thousand writes that wait behind a rejected one are not checked again wh
   for (let count = 0; count < 1_000; count += 1) fixture.engine.submit(put('a', '2'), 5_000, fixture.now);
   fixture.drain();
   const looks = vi.spyOn(KeyWriteOrder.prototype, 'mustWait');
-  for (let count = 0; count < 10; count += 1)
+  for (let count = 0; count < 10; count += 1) {
     fixture.receive('a:1', putResponse(fixture.submit(put('b', '1'))));
+  }
   expect(looks.mock.calls.length).toBeLessThan(50);
   looks.mockRestore();
 });

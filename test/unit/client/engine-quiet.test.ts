@@ -48,8 +48,9 @@ function watchOnEachNode(fixture: EngineFixture, urgency: WatchUrgency): () => r
   const ids = ALL.map(() => fixture.watch({ urgency, progressMs: 60_000 }));
   for (const address of ALL) {
     for (const { type, ...request } of fixture.framesTo(address).flat()) {
-      if (type === 'watch' && 'id' in request)
+      if (type === 'watch' && 'id' in request) {
         fixture.receive(address, { type: 'progress', id: request.id, revision: 0 });
+      }
     }
   }
   return () => ids.map((id) => fixture.engine.watches.status(id, fixture.now)?.node);

@@ -304,8 +304,9 @@ test('a request that exceeds the limit of the node is rejected without sending i
 test('a full request queue still accepts deletions and renewals, and sends the renewals first', () => {
   const fixture = new EngineFixture();
   const first = fixture.engine.submit(WRITE, 5_000, fixture.now);
-  for (let count = 0; count <= MAX_LARGE_WRITES; count += 1)
+  for (let count = 0; count <= MAX_LARGE_WRITES; count += 1) {
     fixture.engine.submit(LARGE_WRITE, 5_000, fixture.now);
+  }
   const free = fixture.engine.submit(DELETE, 5_000, fixture.now);
   const renew = fixture.engine.submit(RENEWAL, 5_000, fixture.now);
   fixture.drain();
@@ -337,8 +338,9 @@ test('a renewal is sent immediately while large writes are waiting for their res
 
 test('a request queue that is too full even for deletions still accepts a renewal', () => {
   const fixture = new EngineFixture();
-  for (let count = 0; count < MAX_LARGE_WRITES; count += 1)
+  for (let count = 0; count < MAX_LARGE_WRITES; count += 1) {
     fixture.engine.submit(LARGE_WRITE, 5_000, fixture.now);
+  }
   for (let count = 0; count < 2 ** 16; count += 1) fixture.engine.submit(DELETE, 5_000, fixture.now);
   const [rejected, renewal] = [DELETE, RENEWAL].map((work) =>
     fixture.engine.submit(work, 5_000, fixture.now),

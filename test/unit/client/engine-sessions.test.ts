@@ -76,8 +76,9 @@ describe('a session', () => {
 
   it('limits the number of open writes: further writes wait, and reads are still sent', () => {
     const fixture = withSession({ ...LIMITS, maxInFlight: 2 * MAX_IN_FLIGHT_WRITES });
-    for (let count = 0; count < MAX_IN_FLIGHT_WRITES + 500; count += 1)
+    for (let count = 0; count < MAX_IN_FLIGHT_WRITES + 500; count += 1) {
       fixture.engine.submit(INCREMENT, 5_000, fixture.now);
+    }
     fixture.drain();
     expect(writesTo(fixture, 'a:1')).toHaveLength(MAX_IN_FLIGHT_WRITES);
     fixture.submit(READ);
@@ -89,8 +90,9 @@ describe('a session', () => {
     const unknown = fixture.submit(INCREMENT, 400);
     fixture.advance(400);
     expect(fixture.result(unknown)).toBe('TIMEOUT unknown');
-    for (let count = 1; count < MAX_IN_FLIGHT_WRITES; count += 1)
+    for (let count = 1; count < MAX_IN_FLIGHT_WRITES; count += 1) {
       fixture.receive('a:1', counted(fixture.submit(INCREMENT)));
+    }
     fixture.engine.holdWrites();
     fixture.engine.abort(fixture.submit(INCREMENT), new Error('never mind'));
     fixture.drain();
@@ -398,8 +400,9 @@ describe('a write in a session', () => {
   it('still gets a sequence number while hundreds of writes that were rejected for disk space wait for a retry', () => {
     const fixture = withSession({ ...LIMITS, maxInFlight: 2 * MAX_IN_FLIGHT_WRITES });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;
-    for (let count = 0; count < 2 * MAX_IN_FLIGHT_WRITES; count += 1)
+    for (let count = 0; count < 2 * MAX_IN_FLIGHT_WRITES; count += 1) {
       fixture.engine.submit(INCREMENT, 60_000, fixture.now);
+    }
     fixture.drain();
     for (let turn = 0; turn < 30; turn += 1) {
       for (const address of ['a:1', 'b:1', 'c:1']) {

@@ -51,8 +51,9 @@ test('an invalid time, or one together with a lease, is rejected and changes not
     db.put('a', 'x', { ttlMs: 100, keepTtl: true }),
     db.txn({ do: [{ put: 'a', value: 'x', ttlMs: 100, keepLease: true }] }),
   ];
-  for (const outcome of await Promise.allSettled(calls))
+  for (const outcome of await Promise.allSettled(calls)) {
     expect(outcome).toMatchObject({ reason: { code: 'INVALID_ARGUMENT' } });
+  }
   expect(store.revision).toBe(1);
 });
 

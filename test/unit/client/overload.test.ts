@@ -17,8 +17,9 @@ function busyCallers(
   const ids: number[] = [];
   const open: number[] = [];
   for (let tick = 0; tick < ticks; tick += 1) {
-    for (let count = 0; count < asked; count += 1)
+    for (let count = 0; count < asked; count += 1) {
       ids.push(fixture.engine.submit(READ, patienceMs, fixture.now));
+    }
     fixture.drain();
     open.push(...fixture.sentTo('a:1').map((each) => Number(each.split(' ')[1])));
     fixture.receive('a:1', ...open.splice(0, ANSWERED_A_TICK).map((id) => readResponse(id)));
@@ -111,8 +112,9 @@ test('an application that exceeds the limit of waiting requests is rejected imme
   const puts = Array.from({ length: MAX_LARGE_WRITES + 100 }, () => counting.put('a', LARGE_VALUE));
   const gets = [db.get('a'), db.getWithMetadata('a').then(() => undefined)];
   const rejection = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
-  for (const call of [...puts.slice(MAX_LARGE_WRITES), ...gets])
+  for (const call of [...puts.slice(MAX_LARGE_WRITES), ...gets]) {
     await expect(call).rejects.toMatchObject(rejection);
+  }
   expect(made).toBe(MAX_LARGE_WRITES);
   const waiting = Promise.allSettled(puts.slice(0, MAX_LARGE_WRITES));
   await db.close();

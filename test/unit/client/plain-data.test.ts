@@ -17,8 +17,9 @@ test('a custom Symbol.toStringTag does not affect whether a class is encodable',
     expect(codec.encode(taggedInstanceOf(Object))).toEqual(codec.encode({ id: 1 }));
     expect(() => codec.encode(taggedInstanceOf(Map))).toThrow('cannot represent');
   }
-  for (const Base of [Set, Error, Uint8Array])
+  for (const Base of [Set, Error, Uint8Array]) {
     expect(() => json().encode(taggedInstanceOf(Base))).toThrow('cannot represent');
+  }
 });
 
 test.each<[string, (text: string) => unknown]>([

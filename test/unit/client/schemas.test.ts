@@ -54,8 +54,9 @@ test('a schema gives the types, and transforms a value that was written without 
 test('a value that could not be read back, an asynchronous schema and any other argument are rejected', () => {
   expect(() => json(v.date()).encode(new Date(0))).toThrow('Expected Date');
   expect(() => json(v.objectAsync({})).encode({})).toThrow('asynchronous');
-  for (const other of [null, {}, String])
+  for (const other of [null, {}, String]) {
     expect(() => Reflect.apply(json, undefined, [other])).toThrow('must implement Standard Schema');
+  }
 });
 
 const TO_DATE = v.pipe(v.string(), v.toDate());

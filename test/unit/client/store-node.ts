@@ -107,8 +107,9 @@ export class StoreNode implements AsyncDisposable {
   }
 
   #watch(connection: number, message: WatchMessage): void {
-    if (message.type === 'watch')
+    if (message.type === 'watch') {
       this.#watches.open({ connection, principal: 'address:127.0.0.1' }, message, null, 0);
+    }
     if (message.type === 'credit') this.#watches.credit(connection, message.id, message.bytes);
     if (message.type === 'cancel') this.#watches.cancel(connection, message.id);
     this.#turn();

@@ -29,8 +29,9 @@ test('calls that the client rejects under overload are reported, each with its o
   const puts = Array.from({ length: MAX_LARGE_WRITES }, () => db.put('a', LARGE_VALUE));
   calls.subscribe(hear);
   try {
-    for (const call of [db.put('a', '1'), db.get('a')])
+    for (const call of [db.put('a', '1'), db.get('a')]) {
       await expect(call).rejects.toMatchObject({ code: 'OVERLOADED' });
+    }
   } finally {
     calls.unsubscribe(hear);
   }

@@ -186,8 +186,9 @@ test('an unresponsive learner does not reduce the reported fault tolerance, and 
   ]);
 
   const members = membersWith({ n1: 'voter', n2: 'voter', n4: 'voter' });
-  for (const id of ['n1', 'n2', 'n4'])
+  for (const id of ['n1', 'n2', 'n4']) {
     cluster.recordStatus(id, reportOf(id, { members, appliedIndex: 20 }), 3_000);
+  }
   cluster.recordFailure('n3', 'unreachable', 4_000);
   expect(cluster.members.map(({ id }) => id)).toEqual(['n1', 'n2', 'n4']);
   expect([...cluster.addresses.keys()]).not.toContain('n3');
@@ -287,7 +288,8 @@ test('a transfer shows no warning, although the nodes report it one after the ot
 
 test('a transfer that leaves the cluster without a leader is shown after two seconds', () => {
   const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
-  for (const now of [2_000, 3_000, 4_000])
+  for (const now of [2_000, 3_000, 4_000]) {
     cluster.recordStatus('n1', reportOf('n1', { term: 5, leader: null }), now);
+  }
   expect(summarizeHealth(cluster)).toMatchObject({ tone: 'bad', leader: null });
 });

@@ -96,8 +96,9 @@ test('long integers in JSON stay exact, wherever the connection divides them', a
       maxBytes: 1_000,
       setHeldBytes: () => {},
       turn: async () => {},
-    }))
+    })) {
       parsed.push(json);
+    }
     expect(parsed).toEqual([expected, expected]);
   }
 });

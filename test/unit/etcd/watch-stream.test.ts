@@ -14,8 +14,9 @@ import { clientPort } from '../../support/client-port.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
-  for (let count = 0; count < 20; count += 1)
+  for (let count = 0; count < 20; count += 1) {
     yield WatchRequest.fromJson({ create_request: { key: 'YQ==' } });
+  }
   throw new Error('malformed');
 }
 

@@ -74,10 +74,11 @@ describe('quorum loss is reported', () => {
   ])('but not if %s', (_, changes) => {
     const findings = findingsOf(changes);
     expect(findings).not.toEqual([]);
-    for (const { what, command } of findings)
+    for (const { what, command } of findings) {
       expect(`${what} ${command}`).not.toMatch(
         /permanent quorum loss| quorate recover rebuilds|snapshot restore/u,
       );
+    }
   });
 });
 

@@ -136,27 +136,31 @@ test.for(FOR_USERS)('the operation %s reveals no hidden name or value', ([type, 
   const inTxn = valid
     .filter(isWrite)
     .map((step): Operation => ({ type: 'txn', when: [], do: [step], otherwise: [] }));
-  for (const operation of [...valid, ...inTxn])
-    if (PERMISSIONS?.check(requiredPermissions(operation)) === null)
+  for (const operation of [...valid, ...inTxn]) {
+    if (PERMISSIONS?.check(requiredPermissions(operation)) === null) {
       expect(toText(send(filledStore(), operation)), toText(operation)).not.toContain(MARKER);
+    }
+  }
 });
 
 test.for(Object.entries(QUERIES))('the query %s reveals no hidden name or value', ([, queries]) => {
   const { machine } = filledStore();
   for (const query of queries.filter(
     (each) => PERMISSIONS?.check(requiredPermissionsForQuery(each)) === null,
-  ))
+  )) {
     for (const limits of [PAGE, { ...PAGE, maxPageRecords: 1 }]) {
       const result = runToCompletion(machine.queryInSteps(query, limits, 0, APP));
       expect(toText(result), toText(query)).not.toContain(MARKER);
     }
+  }
 });
 
 test('the pages of a lease do not tell where a hidden key lies', () => {
   const { machine } = filledStore();
-  for (const after of [null, ...KEYS])
+  for (const after of [null, ...KEYS]) {
     expect(machine.queryInSteps({ type: 'leaseInspect', id: 3n, after }, PAGE, 0, APP)).toMatchObject({
       lease: { ttlMs: 1_000, keyCount: 0 },
       keys: null,
     });
+  }
 });

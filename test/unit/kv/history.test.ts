@@ -15,8 +15,9 @@ function history(): Store {
 function stateAt(store: Store, revision: number): string {
   const response = store.historical(revision, { ...SCAN, range: ALL });
   if (response.type === 'failure') return response.failure.code;
-  if (response.type !== 'historical' || response.result.type !== 'scan')
+  if (response.type !== 'historical' || response.result.type !== 'scan') {
     throw new Error('not the response to a scan');
+  }
   return response.result.records.map(({ key, value }) => `${text(key)}=${text(value)}`).join(' ');
 }
 

@@ -65,8 +65,9 @@ test.each(['finished', 'given up'])(
 
 test('an import rejects writes and watches, and cancels a watch that began before it', async () => {
   const { store, writer } = await importing();
-  for (const operation of [put('c', '1'), { type: 'leaseRevoke', id: 5n } as const])
+  for (const operation of [put('c', '1'), { type: 'leaseRevoke', id: 5n } as const]) {
     expect(store.response(operation)).toMatchObject({ failure: { code: 'IMPORTING' } });
+  }
   expect(checkImport(2, store.machine)?.code).toBe('IMPORTING');
   await writer.finish(20, NO_CHANGES);
   expect([2, 20, 21].map((from) => checkImport(from, store.machine)?.code)).toEqual([

@@ -235,8 +235,9 @@ test('the estimated cost of a take grows with the payloads that takes have retur
 test.each(['running', 'delayed', 'woken'])('a put cannot attach a lease to a key in %s/', (dir) => {
   const step = leasedPut(`${QUEUE}${dir}/${FIRST}`, '');
   const limits = { maxKeyBytes: 99, maxValueBytes: 99 };
-  for (const operation of [step, { type: 'txn', when: [], do: [step], otherwise: [] } as const])
+  for (const operation of [step, { type: 'txn', when: [], do: [step], otherwise: [] } as const]) {
     expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  }
 });
 
 test('an oversized failure loses its stack, and the attempt still counts', () => {
@@ -261,8 +262,9 @@ test('idle workers cannot use up the reserve of a full store, and revoking their
   store.run(push());
   machine.setSpace('full');
   let id = 1n;
-  for (; id < 1_000n && machine.restrictQueueTake(idleTake(id), principal) !== null; id += 1n)
+  for (; id < 1_000n && machine.restrictQueueTake(idleTake(id), principal) !== null; id += 1n) {
     store.run({ type: 'leaseGrant', id, ttlMs: 1_000 }, idleTake(id));
+  }
   expect(id).toBeLessThan(1_000n);
   expect(machine.restrictQueueTake(idleTake(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
   expect(machine.restrictQueueTake(idleTake(id), 'user:other')).toMatchObject({ maxJobs: 1 });
@@ -313,8 +315,9 @@ test('no write can give a woken/ key a TTL', () => {
       ttlMs: 1,
     } as const,
     { type: 'increment', key: bytes(key), by: 1n, ttlMs: 1 } as const,
-  ])
+  ]) {
     expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  }
 });
 
 test('a full store keeps only the beginning of an error', () => {

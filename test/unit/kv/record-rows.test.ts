@@ -105,8 +105,9 @@ test('a search for values to move out of sparse blocks that finds none is repeat
   expect(values.looks).toBeLessThan(10_000);
 
   const { memoryBytes } = values.status;
-  for (const small of HUNDRED)
+  for (const small of HUNDRED) {
     fillBlock(() => rows.write(rows.allocate(''), { ...small, value: part }, HASH, 0));
+  }
   for (let turn = 0; turn < 50; turn += 1) packing.advance(1_000);
   expect(values.status.memoryBytes).toBeLessThan(memoryBytes + 25 * blockBytes);
 });

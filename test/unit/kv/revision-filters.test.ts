@@ -32,8 +32,9 @@ function found(
     { type: 'historical', revision, read, filter: { ...NO_BOUND, ...bounds } },
     PAGE,
   );
-  if (response.type !== 'historical' || response.result.type !== 'scan')
+  if (response.type !== 'historical' || response.result.type !== 'scan') {
     throw new Error('not the response to a scan');
+  }
   const { records, count } = response.result;
   return read.countOnly ? String(count) : records.map((record) => text(record.key)).join('');
 }

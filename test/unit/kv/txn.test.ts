@@ -48,8 +48,9 @@ function contents(store: Store): string {
 }
 
 function failedAt(response: OperationResponse): string {
-  if (response.type !== 'failure' || response.failure.code !== 'TXN_FAILED')
+  if (response.type !== 'failure' || response.failure.code !== 'TXN_FAILED') {
     throw new Error('it did not fail');
+  }
   return `${response.failure.at}: ${response.failure.cause.code}`;
 }
 

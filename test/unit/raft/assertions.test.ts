@@ -50,10 +50,11 @@ test('the term never decreases, in memory or on disk', () => {
 
 test('a vote never changes within its term, in memory or on disk', () => {
   expect(() => castVote(leader(), nodeId('B'))).toThrow('the vote must not change');
-  for (const votedFor of [null, nodeId('B')])
+  for (const votedFor of [null, nodeId('B')]) {
     expect(() => leader().writes.recordIssuedWrite({ term: 3, votedFor }, 3, 0)).toThrow(
       'the vote must not change',
     );
+  }
 });
 
 test('the commit index never decreases or passes the end of the log', () => {

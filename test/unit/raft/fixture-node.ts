@@ -181,8 +181,9 @@ export class FixtureNode {
     this.isTransfer = output.leadership?.isTransfer ?? this.isTransfer;
     if (output.leadership !== null) this.#record(describeLeadership(this.#id, output.leadership));
     for (const settled of output.results) this.#record(describeResult(settled));
-    for (const peer of output.regressedPeers)
+    for (const peer of output.regressedPeers) {
       this.#record(`finds that ${peer} has lost acknowledged entries`);
+    }
     if (output.snapshotFrom !== null) this.#record(`is to fetch a snapshot from ${output.snapshotFrom}`);
     if (output.persist !== null) this.#writes.push(output.persist);
     this.#fixture.send(output.messages);

@@ -19,8 +19,9 @@ function runLoad(cluster: Cluster, forMs: number, latenciesMs: Readonly<Record<s
   for (let ms = TICK_MS; ms <= forMs; ms += TICK_MS) {
     cluster.propose('A', 'x');
     cluster.run(TICK_MS);
-    for (const [name, latencyMs] of Object.entries(latenciesMs))
+    for (const [name, latencyMs] of Object.entries(latenciesMs)) {
       if (ms % latencyMs === 0) cluster.persistOne(name);
+    }
   }
   cluster.resumeDisk(...Object.keys(latenciesMs));
 }

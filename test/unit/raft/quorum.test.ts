@@ -46,8 +46,9 @@ test('highestQuorumValue returns the highest value that a quorum has reached, fo
       const reached = (value: number) => (id: MemberId) => (progress.get(id) ?? 0) >= value;
       const naive = values.findLast((value) => isQuorum(membership, reached(value)));
       const actual = highestQuorumValue(membership, (id) => progress.get(id) ?? 0);
-      if (actual !== naive)
+      if (actual !== naive) {
         expect({ membership, progress, actual }).toEqual({ membership, progress, actual: naive });
+      }
     }
   }
 });
@@ -69,8 +70,9 @@ test('an election is won when a quorum has granted its votes, and lost when that
       const possible = isQuorum(membership, (id) => votes.get(id) !== false);
       const naive = won ? 'won' : possible ? 'pending' : 'lost';
       const actual = tallyVotes(membership, votes);
-      if (actual !== naive)
+      if (actual !== naive) {
         expect({ membership, votes, actual }).toEqual({ membership, votes, actual: naive });
+      }
     }
   }
 });

@@ -62,8 +62,9 @@ test('a candidate counts no votes before it has requested them', () => {
   const cluster = new Cluster('ABC').start();
   cluster.stallDisk('A');
   cluster.run(300);
-  for (const from of [B, C])
+  for (const from of [B, C]) {
     expectIgnored(cluster, { type: 'voteResponse', from, to: A, term: 1, granted: true, clusterTime: null });
+  }
 });
 
 test('a pre-candidate that votes in its durable term responds only when the vote is durable too', () => {
@@ -132,8 +133,9 @@ test('only a voter with the same last entry takes over, and only on request of i
   const cluster = led();
   cluster.input('A', { type: 'transfer', ref: 1, to: B });
   const request = cluster.capture('timeoutNow', 'B');
-  for (const fault of [{ from: C }, { to: nodeId('D') }, { lastLog: at(2, 1) }, { lastLog: at(3, 2) }])
+  for (const fault of [{ from: C }, { to: nodeId('D') }, { lastLog: at(2, 1) }, { lastLog: at(3, 2) }]) {
     expectIgnored(cluster, { ...request, ...fault });
+  }
   cluster.deliver(request);
   expect(cluster.status('B').role).toBe('candidate');
 });

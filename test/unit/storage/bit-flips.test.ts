@@ -86,8 +86,9 @@ describe('a flipped bit', () => {
 
   it('in both slots of the watermark file makes opening the log fail with REPAIRING', async () => {
     const disk = await smallLog();
-    for (const slot of [0, 1])
+    for (const slot of [0, 1]) {
       flip(disk.files.get(WATERMARK_FILE) ?? new Uint8Array(0), slot * SLOT_BYTES * 8 + 300);
+    }
     expect(await outcome(disk, null)).toBe('REPAIRING');
   });
 

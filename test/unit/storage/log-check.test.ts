@@ -24,8 +24,9 @@ async function pass(log: LogStore): Promise<number | null> {
 async function openedLog(): Promise<{ readonly disk: MemoryDisk; readonly log: LogStore }> {
   const disk = freshDisk();
   const log = await openOn(disk);
-  for (let first = 1; first <= BLOCKS * 10; first += 10)
+  for (let first = 1; first <= BLOCKS * 10; first += 10) {
     await writeToLog(log, append(commands(first, first + 9, 1)));
+  }
   return { disk, log };
 }
 
@@ -79,8 +80,9 @@ describe('the periodic check of the log', () => {
       const log = await openOn(disk);
       expect(await pass(log)).toBeNull();
       await writeToLog(log, append([], { hardState: { term: 1, votedFor: null } }));
-      for (let index = 1; index <= blocks; index += 1)
+      for (let index = 1; index <= blocks; index += 1) {
         await writeToLog(log, append(commands(index, index, 1)));
+      }
       expect(await pass(log)).toBeNull();
       const key = Buffer.from(stateKey(blocks)).toString('hex');
       const value = disk.records.get(key)?.value ?? new Uint8Array(0);

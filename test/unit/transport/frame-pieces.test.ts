@@ -51,10 +51,11 @@ test('a large message arrives unchanged and before later ones', async () => {
 test.each([1, 255, 256, 16_384])(
   'a frame whose last piece has %i bytes is decoded as it was split',
   (bytes) => {
-    for (const piece of splitFrame(Uint8Array.from({ length: 16_384 + bytes }, (_, at) => at % 251)))
+    for (const piece of splitFrame(Uint8Array.from({ length: 16_384 + bytes }, (_, at) => at % 251))) {
       expect(decodePeerFrame(encodeFragment(piece), { maxFrameBytes: 20_000 })).toEqual({
         ok: true,
         value: [piece],
       });
+    }
   },
 );

@@ -90,8 +90,9 @@ describe('every message', () => {
   it.each(FRAMES)('is rejected with an unknown tag: $title', ({ bytes, decode }) => {
     const message = messageIn(bytes);
     if (!isList(message)) throw new Error('a message is a list');
-    for (const tag of [200, -1, '1', null, 1n])
+    for (const tag of [200, -1, '1', null, 1n]) {
       expect(decode(packFrame([message.with(0, tag)]))).toBeUndefined();
+    }
   });
 });
 

@@ -130,8 +130,9 @@ describe('an operation', () => {
   it('returns its key and value as views of the received bytes', () => {
     const bytes = encodeOperation(put(3, 5));
     const decoded = decodeOperation(bytes, LIMITS);
-    if (!decoded.ok || decoded.value.type !== 'put' || decoded.value.value === 'keep')
+    if (!decoded.ok || decoded.value.type !== 'put' || decoded.value.value === 'keep') {
       throw new Error('not a put of a value');
+    }
     expect([decoded.value.key.buffer, decoded.value.value.buffer]).toEqual([bytes.buffer, bytes.buffer]);
     bytes.fill(9);
     expect([...decoded.value.key, ...decoded.value.value]).toEqual(Array(8).fill(9));

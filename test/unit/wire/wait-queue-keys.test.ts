@@ -16,8 +16,9 @@ test("the keys of a lock's sequential keys consist of its name and their numbers
 test('the key prefix of one lock is never a prefix of that of another lock, whatever their names are', () => {
   const names = ['a', 'a/b', 'a#', 'a#b', 'a%23', 'a%', 'a%25', 'a/', '/', '#', 'a#0000000000000042'];
   const waitQueues = names.map((name) => text(waitQueuePrefix('lock', name)));
-  for (const waitQueue of waitQueues)
+  for (const waitQueue of waitQueues) {
     expect(waitQueues.filter((other) => other.startsWith(waitQueue))).toEqual([waitQueue]);
+  }
 });
 
 test.each(['', '\udc80'])('the lock name %j is rejected', (name) => {

@@ -72,9 +72,11 @@ export class KeyWriteOrder {
     const key = writtenKeyOf(request);
     if (key === null) return;
     const state = this.#keys.get(key);
-    if (state === undefined)
+    if (state === undefined) {
       this.#keys.set(key, { blockers: new Set([request]), waiting: new PendingRequestQueue(), retryAt: 0 });
-    else state.blockers.add(request);
+    } else {
+      state.blockers.add(request);
+    }
   }
 
   /**

@@ -74,8 +74,9 @@ export class StaleRetryGuard {
 
   markMaybeApplied(later: PendingRequest): void {
     if (this.#byKey.size === 0 || !isSingleKeyWrite(later)) return;
-    for (const earlier of this.#byKey.get(writtenKeyOf(later) ?? '') ?? [])
+    for (const earlier of this.#byKey.get(writtenKeyOf(later) ?? '') ?? []) {
       if (isSupersededBy(earlier, later)) earlier.isSuperseded = true;
+    }
   }
 
   /**
@@ -85,8 +86,9 @@ export class StaleRetryGuard {
    */
   mustWait(request: PendingRequest, open: PendingRequests): boolean {
     if (request.staleAfter === null) return false;
-    if (request.waitsFor?.phase.at !== 'inFlight')
+    if (request.waitsFor?.phase.at !== 'inFlight') {
       request.waitsFor = this.#findSupersedingWrite(request, open);
+    }
     return request.waitsFor !== null;
   }
 
@@ -94,8 +96,9 @@ export class StaleRetryGuard {
     if (this.#inFlight === null) {
       this.#inFlight = new Map();
       this.#keptUntil = this.#sends + open.size;
-      for (const each of open.all(isInFlight))
+      for (const each of open.all(isInFlight)) {
         if (isSingleKeyWrite(each)) addToKeyIndex(this.#inFlight, each);
+      }
     }
     for (const later of this.#inFlight.get(writtenKeyOf(request) ?? '') ?? []) {
       if (!isInFlight(later)) removeFromKeyIndex(this.#inFlight, later);

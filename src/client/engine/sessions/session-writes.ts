@@ -33,8 +33,9 @@ export function assignSequence(request: PendingRequest, manager: SessionManager 
 export function resumeUnknownWrite(request: PendingRequest, manager: SessionManager | null): void {
   const write = request.payload.kind === 'repeat' ? request.payload.resolves : undefined;
   const sequences = manager?.current;
-  if (write === undefined || sequences?.session !== write.session || !sequences.resume(write.sequence))
+  if (write === undefined || sequences?.session !== write.session || !sequences.resume(write.sequence)) {
     return;
+  }
   request.slot = new WriteSequence(sequences, write.sequence);
   request.outcomeUnknown = true;
 }

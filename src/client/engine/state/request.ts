@@ -200,8 +200,9 @@ export function toClientMessage(request: PendingRequest, timeoutMs: number): Cli
     const operation = prependSessionAck(1, payload.operation);
     return { type: 'write', id, timeoutMs, session, sequence: sequence + 1, operation };
   }
-  if (payload.kind !== 'read')
+  if (payload.kind !== 'read') {
     return { type: 'write', id, timeoutMs, ...sessionFields(request.slot, payload.operation) };
+  }
   const { level, minRevision, query } = payload;
   return { type: 'read', id, timeoutMs, level, minRevision, query };
 }

@@ -50,8 +50,9 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
   if (leader !== null && needsLeader(request.payload) && leader !== request.avoid) {
     return leader.canAccept(request) ? leader : null;
   }
-  if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request))
+  if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request)) {
     return writeLink;
+  }
   const available = routes.links.filter((link) => link.canAccept(request));
   const others = preferMatching(available, (link) => link !== request.avoid);
   return leastBusy(needsLeader(request.payload) ? preferHealthyDisks(others) : nearestConnections(others));
@@ -91,8 +92,9 @@ export function chooseWatchConnection(
   random: RandomFunction,
   now: Millis,
 ): NodeConnection | null {
-  if (leader !== null && leader !== avoid && ignoresDistance(terms, leader) && takesWatches(leader, now))
+  if (leader !== null && leader !== avoid && ignoresDistance(terms, leader) && takesWatches(leader, now)) {
     return leader;
+  }
   const others = preferMatching(links, (link) => link !== avoid);
   const led = preferMatching(others, ({ view }) => view.leader !== null);
   const near = nearestConnections(preferMatching(led, (link) => takesWatches(link, now)));

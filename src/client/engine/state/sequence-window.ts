@@ -52,8 +52,9 @@ export class SequenceWindow {
 
   /** Returns the sequence number for the next write. `hasFree` must be true. */
   take(): number {
-    while (this.#isFull && this.#unknown.delete(this.#through + 1))
+    while (this.#isFull && this.#unknown.delete(this.#through + 1)) {
       this.#markAcknowledgeable(this.#through + 1);
+    }
     this.#next += 1;
     return this.#next - 1;
   }
@@ -140,8 +141,9 @@ export class SequenceWindow {
 
   /** Sets `ackDueAt` if an acknowledgement would free enough to be worth a request. */
   scheduleAck(now: Millis): void {
-    if (this.#freeableBytes > MAX_IDLE_RESPONSE_BYTES)
+    if (this.#freeableBytes > MAX_IDLE_RESPONSE_BYTES) {
       this.#ackDueAt = Math.min(this.#ackDueAt, now + ACK_DELAY_MS);
+    }
   }
 
   /**

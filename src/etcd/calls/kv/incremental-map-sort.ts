@@ -36,8 +36,9 @@ export async function sortIncrementally<Item extends object>(
   for (let [atLeft, atRight] = [0, 0]; ; ) {
     const one = left[atLeft];
     const other = right[atRight];
-    if (one === undefined || other === undefined)
+    if (one === undefined || other === undefined) {
       return merged.concat(left.slice(atLeft), right.slice(atRight));
+    }
     const isLeft = compare(one, other) <= 0;
     merged.push(isLeft ? one : other);
     if (isLeft) atLeft += 1;

@@ -83,8 +83,9 @@ export async function deleteRange(
   });
   const { deleted, previous, revision } = response;
   const header = responseHeader(call, response);
-  if (!request.prev_kv || previous.length === deleted)
+  if (!request.prev_kv || previous.length === deleted) {
     return { header, deleted, prev_kvs: await toKeyValues(previous, call) };
+  }
   const options = { at: revision - 1, isSerializable: true, minRevision: revision, isAfterWrite: true };
   const records = await readAllRecords(new RevisionReader(call, options), target, new ResponseMemory(call));
   return { header, deleted, prev_kvs: records };

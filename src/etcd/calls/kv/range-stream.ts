@@ -28,8 +28,9 @@ export async function streamRange(
 
 /** Returns etcd's error for the options that only `KV.Range` has, or null. */
 function checkStreamable(request: RangeRequest): EtcdError | null {
-  if (request.sort_target !== 'KEY' || request.sort_order === 'DESCEND')
+  if (request.sort_target !== 'KEY' || request.sort_order === 'DESCEND') {
     return new EtcdError(GRPC.UNIMPLEMENTED, 'RangeStream does not support custom sort orders');
+  }
   return hasRevisionFilter(request)
     ? new EtcdError(GRPC.UNIMPLEMENTED, 'RangeStream does not support revision filters')
     : null;

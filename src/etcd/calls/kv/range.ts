@@ -52,8 +52,9 @@ export async function readRangeFrom(
     return { count: 1, kvs: memory.stream(() => readAgain(source, [[keys.start]]), converterFor(request)) };
   }
   // No record passes a negative maximum.
-  if (request.count_only || request.max_mod_revision < 0 || request.max_create_revision < 0)
+  if (request.count_only || request.max_mod_revision < 0 || request.max_create_revision < 0) {
     return { count: await source.count(keys) };
+  }
   const isByKey = request.sort_target === 'KEY';
   const limit = request.limit > 0 ? request.limit : Infinity;
   const options = {

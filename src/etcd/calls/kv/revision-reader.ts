@@ -124,8 +124,9 @@ export class RevisionReader implements RecordSource {
       filter,
     );
     const scan = result.type === 'historical' ? result.result : result;
-    if (scan.type !== 'scan')
+    if (scan.type !== 'scan') {
       throw new QuorateError('INTERNAL', `unexpected response to a scan: ${scan.type}`);
+    }
     const last =
       result.type === 'historical'
         ? result.resume
@@ -139,8 +140,9 @@ export class RevisionReader implements RecordSource {
   async #read(read: Exclude<Read, { type: 'historical' }>, filter?: RevisionFilter): Promise<AnyQueryResult> {
     for (;;) {
       const isFirst = this.revision === 0;
-      if (!isFirst && this.#call.signal.aborted)
+      if (!isFirst && this.#call.signal.aborted) {
         throw new EtcdError(GRPC.CANCELLED, 'the client canceled the call');
+      }
       try {
         return await this.#readOnce(read, filter);
       } catch (error) {

@@ -67,8 +67,9 @@ export async function txn(
 
 function countItems({ compare, success, failure }: schema.TxnRequest): number {
   let items = compare.length + success.length + failure.length;
-  for (const { request_txn: nested } of [...success, ...failure])
+  for (const { request_txn: nested } of [...success, ...failure]) {
     if (nested !== undefined) items += countItems(nested);
+  }
   return items;
 }
 
@@ -76,8 +77,9 @@ function countItems({ compare, success, failure }: schema.TxnRequest): number {
 function isCausedByNegativeRevision(error: unknown, request: schema.TxnRequest): boolean {
   if (!QuorateError.is(error) || error.code !== 'FUTURE_REVISION') return false;
   let op: Partial<schema.RequestOp> | undefined = { request_txn: request };
-  for (const [, branch, number] of (error.details.at ?? '').matchAll(/(do|otherwise)\[(\d+)\]/gu))
+  for (const [, branch, number] of (error.details.at ?? '').matchAll(/(do|otherwise)\[(\d+)\]/gu)) {
     op = op?.request_txn?.[branch === 'do' ? 'success' : 'failure'][Number(number)];
+  }
   return (op?.request_range?.revision ?? 0) < 0;
 }
 
@@ -249,8 +251,9 @@ class TxnResponseBuilder {
       request_txn: nested,
     } = op;
     if (range !== undefined) return { response_range: await this.#respondToRange(range, result) };
-    if (nested !== undefined)
+    if (nested !== undefined) {
       return { response_txn: await this.build(nested, requireStepResult(result, 'txn')) };
+    }
     if (put !== undefined) return { response_put: await this.#respondToPutWithPrevious(put, result) };
     if (deletion === undefined) throw etcdError('keyNotFound');
     return { response_delete_range: await this.#respondToDeletion(deletion, result) };
@@ -262,7 +265,7 @@ class TxnResponseBuilder {
   ): Promise<ResponseDraft<schema.RangeResponse>> {
     const header = { revision: this.#revision - (this.#changes === 0 && this.#changed.length > 0 ? 1 : 0) };
     const read = result?.type === 'historical' ? result.result : result;
-    if (read?.type === 'get')
+    if (read?.type === 'get') {
       return {
         header,
         ...singleKeyResponse(
@@ -270,6 +273,7 @@ class TxnResponseBuilder {
           request,
         ),
       };
+    }
     const source =
       request.revision > 0 && request.revision !== this.#revision
         ? this.#readerAt(request.revision)

@@ -195,8 +195,9 @@ export class AuditFile {
   }
 
   #onWriteFailed(reason: string): void {
-    if (this.#writeError === null)
+    if (this.#writeError === null) {
       this.#options.log.error({ file: this.#path }, `audit log write failed: ${reason}`);
+    }
     this.#writeError = reason;
     if (this.#isStopped) return;
     this.#cancelRetry = this.#options.clock.schedule(RETRY_MS, () => {
@@ -215,8 +216,9 @@ export class AuditFile {
     if (this.#unreportedDrops.size === 0) return;
     const dropped = [...this.#unreportedDrops.values()].reduce((sum, count) => sum + count, 0);
     this.#options.log.error({ file: this.#path, dropped }, 'the audit log is missing records');
-    for (const [principal, count] of this.#unreportedDrops)
+    for (const [principal, count] of this.#unreportedDrops) {
       this.#push({ bytes: this.#encode({ audit: 'dropped', principal, count }), owner: 'admin' });
+    }
     this.#unreportedDrops.clear();
   }
 

@@ -29,8 +29,9 @@ export class RejectionRateLimiter {
   }
 
   add(rejection: AuditRecord): void {
-    if (this.#principals.size === 0)
+    if (this.#principals.size === 0) {
       this.#cancelEnd = this.#clock.schedule(RATE_LIMIT_WINDOW_MS, () => this.endInterval());
+    }
     const rejections = this.#countsFor(rejection);
     if (rejections.recorded < MAX_RECORDED_REJECTIONS) {
       rejections.recorded += 1;

@@ -143,13 +143,15 @@ export class Authenticator implements AuthenticationService {
     if (name === null) return 'the certificate has no common name or URI SAN to identify the user';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
-    if (isNode && !isBootstrapping)
+    if (isNode && !isBootstrapping) {
       return `the certificate of node ${name} is for peer connections only: create a client certificate with quorate certs --clients NAME`;
+    }
     const isRoot = (name === ROOT || isNode) && isFromPeerCa;
     const credential = certificateCredential(isRoot ? 'root' : 'certificate', serials);
     const identity = { principal: userPrincipal(name), credential, address, validUntilMs: expiresAt };
-    if (expiresAt <= this.#nowMs)
+    if (expiresAt <= this.#nowMs) {
       return describeCertificateProblem({ kind: 'rejected', fault: 'CERT_HAS_EXPIRED' });
+    }
     if (!isRevoked(this.#rules, name, credential)) return identity;
     return describeCertificateProblem({ kind: 'rejected', fault: 'CERT_REVOKED' });
   }
@@ -193,8 +195,9 @@ export class Authenticator implements AuthenticationService {
 
   /** Returns the key of the user's present password, or null. */
   async #checkPassword(user: string, password: string, client: LoginClient): Promise<PasswordKey | null> {
-    if (this.access.state === null)
+    if (this.access.state === null) {
       throw new QuorateError('UNAVAILABLE', "this node has not loaded the cluster's users yet");
+    }
     const { address } = client;
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);

@@ -52,8 +52,9 @@ export class HashQueue<T> {
   async add(id: string | null, client: LoginClient, hash: () => Promise<T>): Promise<T> {
     const network = addressPrincipal(client.address);
     this.#count(network, COUNTS_FOR_MS);
-    if (this.#jobs.filter((each) => each.network === network).length === MAX_QUEUED_HASHES_PER_ADDRESS)
+    if (this.#jobs.filter((each) => each.network === network).length === MAX_QUEUED_HASHES_PER_ADDRESS) {
       throw overloaded();
+    }
     const job: Job<T> = { id, network, hash, waiters: new Set() };
     const result = this.#waitFor(job, client);
     this.#jobs.push(job);

@@ -40,16 +40,18 @@ export class LoginLifetimes {
 
   /** Returns `unknown` if the token may have a renewal that this node has not applied. */
   stateOf(login: VerifiedLogin, nowMs: number): 'valid' | 'expired' | 'unknown' {
-    if (nowMs < this.#storedExpiryOf(login) || nowMs < (this.#unstored.get(login.id)?.expiresAtMs ?? 0))
+    if (nowMs < this.#storedExpiryOf(login) || nowMs < (this.#unstored.get(login.id)?.expiresAtMs ?? 0)) {
       return 'valid';
+    }
     return this.#parts.isReady() ? 'expired' : 'unknown';
   }
 
   recordUse(login: VerifiedLogin, nowMs: number): void {
     const expiresAtMs = nowMs + this.#parts.ttlMs;
     if (expiresAtMs <= this.#storedExpiryOf(login)) return;
-    if (this.#unstored.size < MAX_LOGINS || this.#unstored.has(login.id))
+    if (this.#unstored.size < MAX_LOGINS || this.#unstored.has(login.id)) {
       this.#unstored.set(login.id, { login, expiresAtMs });
+    }
   }
 
   /** Writes the renewals that are due, one write at a time. If a write fails, the next call repeats it. */

@@ -35,8 +35,9 @@ export class LoginTokens {
     const passwordHash = users.get(user)?.passwordHash ?? null;
     if (claim === undefined || passwordHash === null) return null;
     const key = publicKeyOf(passwordHash);
-    if (key === null || !verify(null, Buffer.from(claim), key, Buffer.from(signature, 'base64url')))
+    if (key === null || !verify(null, Buffer.from(claim), key, Buffer.from(signature, 'base64url'))) {
       return null;
+    }
     const login = { id: idOf(claim), user, userId: idOf(user), passwordHash, expiresAtMs: Number(expiry) };
     addToCache(this.#verified, token, login);
     return login;

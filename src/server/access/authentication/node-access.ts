@@ -80,8 +80,9 @@ export class NodeAccess {
     const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
     // A node that has run a runtime belongs to a cluster, so `init` bootstraps nothing there.
     if (operation === 'init' && source !== 'runtime' && !isTrusted) return INIT_NEEDS_ROOT;
-    if (state !== null)
+    if (state !== null) {
       return describeDenial(sender, state.permissionsOf(sender)?.check([permission]) ?? null);
+    }
     return isTrusted || permission.permission === 'observe' || operation === 'survey' ? null : NO_STATE;
   }
 }

@@ -48,8 +48,9 @@ export async function derivePasswordKey(
 /** Returns null if the password is wrong. For a hash of bcrypt, the key has a new hash, which should replace it. */
 export async function verifyPassword(password: string, hash: string): Promise<PasswordKey | null> {
   const [scheme, salt] = hash.split('$');
-  if (scheme !== SCHEME)
+  if (scheme !== SCHEME) {
     return (await matchesBcrypt(password, hash)) ? await derivePasswordKey(password) : null;
+  }
   const key = await derivePasswordKey(password, salt);
   // The time of this comparison reveals nothing: without the salt, a client cannot choose the bytes that are compared.
   return key.hash === hash ? key : null;

@@ -57,8 +57,9 @@ export function checkWriteRequest(
 ): RequestRejection | null {
   const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;
-  if (request.session !== 0n && request.sequence < 1)
+  if (request.session !== 0n && request.sequence < 1) {
     return invalidArgument('session sequence numbers start at 1');
+  }
   const { operation } = decoded.value;
   const permissions = auth?.access.permissionsOf(auth.sender) ?? null;
   const denial = permissions === null ? null : permissions.check(requiredPermissions(operation));
@@ -68,8 +69,9 @@ export function checkWriteRequest(
 }
 
 function checkOperation(operation: Operation, limits: NodeLimits, level: number): RequestRejection | null {
-  if (SPECS[operation.type].permission === 'leader')
+  if (SPECS[operation.type].permission === 'leader') {
     return invalidArgument(`${operation.type} can only be proposed by the leader`);
+  }
   const needed = featureLevelOf(operation);
   if (needed > level) return featureLevelRejection(operation, needed, level);
   if (operation.type === 'txn') return checkTxn(operation, limits.maxTxnOps);

@@ -104,14 +104,21 @@ class Parser implements RulesFile {
   parseLine(words: Words): void {
     if (words.isAtEnd) return;
     const kind = words.take('a line', (text) => text);
-    if (kind === 'user') this.#parseUser(words);
-    else if (kind === 'role') this.#parseRole(words);
-    else if (kind === 'token') this.#parseToken(words);
-    else if (kind === 'revoked')
+    if (kind === 'user') {
+      this.#parseUser(words);
+    } else if (kind === 'role') {
+      this.#parseRole(words);
+    } else if (kind === 'token') {
+      this.#parseToken(words);
+    } else if (kind === 'revoked') {
       this.revokedSerials.add(words.take('a serial number in hexadecimal', parseSerial));
-    else if (kind === 'auth') this.isEnabled = takeSwitch(words);
-    else if (kind === 'anonymous') this.allowsAnonymous = takeSwitch(words);
-    else throw words.error(`unknown directive "${kind}"; ${suggest(kind, LINE_KINDS)}`);
+    } else if (kind === 'auth') {
+      this.isEnabled = takeSwitch(words);
+    } else if (kind === 'anonymous') {
+      this.allowsAnonymous = takeSwitch(words);
+    } else {
+      throw words.error(`unknown directive "${kind}"; ${suggest(kind, LINE_KINDS)}`);
+    }
     if (!words.isAtEnd) words.take('the end of the line', () => null);
   }
 
@@ -127,8 +134,9 @@ class Parser implements RulesFile {
     const user = this.users.get(name) ?? { roles: new Set() };
     this.users.set(name, user);
     while (!words.isAtEnd) {
-      if (words.skip('password')) user.passwordHash = takePasswordHash(words);
-      else if (words.skip('role')) {
+      if (words.skip('password')) {
+        user.passwordHash = takePasswordHash(words);
+      } else if (words.skip('role')) {
         const role = takeName(words);
         user.roles.add(role);
         this.#require(words, () => this.#sharedRoles.has(role), `role "${role}" is not defined`);
@@ -186,10 +194,11 @@ function combine(role: Role, grant: Grant): Grant {
 function takeGrants(words: Words, otherWords: readonly string[]): readonly Grant[] {
   const word = words.take('a permission', (text) => text);
   const syntax = PERMISSIONS.get(word);
-  if (syntax === undefined)
+  if (syntax === undefined) {
     throw words.error(
       `"${word}" is not a permission; ${suggest(word, [...PERMISSIONS.keys(), ...otherWords])}`,
     );
+  }
   return syntax.argument === null ? syntax.grants : words.take(syntax.argument, syntax.grants);
 }
 
@@ -265,8 +274,9 @@ class Words {
     if (text === undefined) throw this.error(`unexpected end of line, expected ${expected}`);
     this.#taken += 1;
     const value = parse(text);
-    if (value === null)
+    if (value === null) {
       throw this.error(`expected ${expected}${secrecy === undefined ? `, not ${text}` : ''}`);
+    }
     return value;
   }
 }

@@ -138,12 +138,13 @@ export class NodeCertificates {
   /** Returns the sender's certificate. The caller checks whether it has expired or been revoked since. */
   clientCertificateOf(request: TlsRequest): CertificateCheckResult {
     const certificate = this.#keys.trust.certificateOf(request);
-    if (certificate.kind === 'valid' && certificate.name !== null && certificate.isMarkedAsNode !== true)
+    if (certificate.kind === 'valid' && certificate.name !== null && certificate.isMarkedAsNode !== true) {
       this.#expiryWarnings.warnIfExpiring(
         `the client ${certificate.name}`,
         certificate.expiresAt,
         Date.now(),
       );
+    }
     return certificate;
   }
 

@@ -77,8 +77,9 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   requireRoot(authorities, authorities, files.ca);
   requireRoot(clientAuthorities, [...authorities, ...clientAuthorities], files.clientCa);
   if (own === undefined) throw unusableFileError(files.cert, 'contains no certificate');
-  if (!matchesPrivateKey(own, texts.key, files.key))
+  if (!matchesPrivateKey(own, texts.key, files.key)) {
     throw unusableFileError(files.key, `does not match the certificate ${files.cert}`);
+  }
   const named = nodeIdFromCertificate(own.toLegacyObject());
   if (named !== id) {
     const message = `${files.cert} was issued to ${named ?? 'a non-node identity'}, not to ${id}`;
@@ -96,13 +97,16 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   const chain = buildChain(own, intermediates, authorities);
   if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
   const expiresAt = earliestExpiryOf(chain);
-  if (expiresAt <= now)
+  if (expiresAt <= now) {
     throw unusableFileError(files.cert, `or its CA expired at ${new Date(expiresAt).toISOString()}`);
-  if (Date.parse(own.validFrom) > now)
+  }
+  if (Date.parse(own.validFrom) > now) {
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
+  }
   const checked = trust.verifyChain([own, ...intermediates]);
-  if ('isFromPeerCa' in checked && !checked.isFromPeerCa)
+  if ('isFromPeerCa' in checked && !checked.isFromPeerCa) {
     throw unusableFileError(files.cert, `is not signed by the peer CA: add its issuing CA to ${files.ca}`);
+  }
   rejectClientCaBelowPeerCa(clientAuthorities, authorities, files);
   const fingerprints = {
     [TLS_FILES.ca]: fingerprintOf(authorities),
@@ -120,11 +124,12 @@ function rejectClientCaBelowPeerCa(
   const withoutFile = new TrustStore(authorities);
   for (const each of clientAuthorities) {
     const checked = isRootCa(each) ? null : withoutFile.verifyChain([each, ...clientAuthorities]);
-    if (checked !== null && 'isFromPeerCa' in checked && checked.isFromPeerCa)
+    if (checked !== null && 'isFromPeerCa' in checked && checked.isFromPeerCa) {
       throw unusableFileError(
         files.clientCa,
         `is signed by the peer CA: add the intermediate peer CA to ${files.ca}`,
       );
+    }
   }
 }
 
@@ -135,8 +140,9 @@ function requireRoot(
   file: string,
 ): void {
   const roots = trusted.filter(isRootCa);
-  if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null))
+  if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null)) {
     throw unusableFileError(file, "contains no root CA: append the issuing CA's certificate");
+  }
 }
 
 function fingerprintOf(authorities: readonly X509Certificate[]): string {
@@ -148,8 +154,9 @@ function fingerprintOf(authorities: readonly X509Certificate[]): string {
 function parseCertificates(text: string, file: string): readonly X509Certificate[] {
   const found = text.match(PEM) ?? [];
   if (found.length === 0) throw unusableFileError(file, 'contains no PEM certificate');
-  if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
+  if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length) {
     throw unusableFileError(file, 'contains a truncated certificate');
+  }
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (cause) {

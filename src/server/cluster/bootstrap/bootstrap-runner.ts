@@ -67,8 +67,9 @@ export class BootstrapRunner {
   get waitingFor(): string {
     if (this.#state.phase !== 'fresh') return 'opening the log';
     const member = findExistingClusterMember(this.#state);
-    if (member !== null)
+    if (member !== null) {
       return `this node has no data and is requesting to join ${member}'s existing cluster; do not run quorate init`;
+    }
     const missing = disconnectedVoters(this.#self, this.#state);
     return missing.length === 0
       ? EMPTY_NODE_ADVICE
@@ -110,8 +111,9 @@ export class BootstrapRunner {
   receive(from: string, message: PeerMessage): void {
     const { type } = message;
     if (type === 'genesis') this.#step({ type, from, genesis: message.genesis });
-    if (type === 'initPoll' || type === 'initResponse' || type === 'initAgreed')
+    if (type === 'initPoll' || type === 'initResponse' || type === 'initAgreed') {
       this.#step({ type: 'initMessage', from, message, uptimeMs: this.#uptimeMs });
+    }
   }
 
   /** Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`. */

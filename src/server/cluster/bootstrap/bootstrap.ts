@@ -244,8 +244,12 @@ function onInitMessage(
     case 'initPoll': {
       // The sender receives the genesis record once it is durable. An objection would fail an `init` that is succeeding.
       const incarnation = state.linked.get(from)?.incarnation;
-      if (state.phase === 'storing' && state.genesis.voters.some((each) => each.incarnation === incarnation))
+      if (
+        state.phase === 'storing' &&
+        state.genesis.voters.some((each) => each.incarnation === incarnation)
+      ) {
         return { state, actions: [] };
+      }
       const objection = initObjectionOf(self, state, message.minUptimeMs - uptimeMs);
       const response = { type: 'initResponse', round: message.round, objection } as const;
       return { state, actions: [{ type: 'sendInit', peer: from, message: response }] };
@@ -370,8 +374,9 @@ function checkSameCluster(own: Genesis, other: Genesis): GenesisRejection | null
 }
 
 function onStored(state: BootstrapState): BootstrapStep {
-  if (state.phase !== 'storing')
+  if (state.phase !== 'storing') {
     throw new Error(`the genesis record was stored in the unexpected bootstrap phase ${state.phase}`);
+  }
   const { genesis, linked } = state;
   return {
     state: { phase: 'bootstrapped', genesis, linked },

@@ -92,8 +92,9 @@ export class InitRequests {
     access,
     signal,
   }: InitOptions): Promise<InitResult> {
-    if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
+    if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0)) {
       throw invalidArgumentError('timeoutMs and minUptimeMs must be non-negative integers');
+    }
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError();
     const firstRules = access === undefined ? null : this.#owner.encodeInitialRules(access);
@@ -147,8 +148,9 @@ export class InitRequests {
       this.#owner.bootstrapping()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
     const now = this.#clock.now();
     // After the agreement, an objection proves nothing: the genesis record may already be on another node's disk.
-    if (obstacle === null || this.#owner.bootstrapping()?.hasSentAgreement === true)
+    if (obstacle === null || this.#owner.bootstrapping()?.hasSentAgreement === true) {
       return now >= request.deadline ? timeoutError(obstacle) : null;
+    }
     if (obstacle.isFinal) request.rejectedAt ??= now;
     const isRejected = obstacle.isFinal && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
     return isRejected || now >= request.deadline ? initError(obstacle) : null;

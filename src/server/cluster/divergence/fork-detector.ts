@@ -138,8 +138,9 @@ export class ForkDetector {
     // This node's own log changes too, so an earlier report is compared again.
     link.isForked = this.#detectFork(link.name, link.received, report !== undefined);
     if (link.isForked && !wasForked) this.#sendReport(peer);
-    if (!link.isForked && report !== undefined && this.#options.raft() !== null)
+    if (!link.isForked && report !== undefined && this.#options.raft() !== null) {
       this.#alarms.delete(link.name);
+    }
     return link.isForked;
   }
 
@@ -161,8 +162,9 @@ export class ForkDetector {
     if (
       this.#detectFork(nodeId, { type: 'outline', outline }, sender === 'member') ||
       report.type === 'forked'
-    )
+    ) {
       return report;
+    }
     const response = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
     const isReplaced = response.type === 'reject' && response.code === 'MEMBER_REPLACED';
@@ -220,9 +222,11 @@ export class ForkDetector {
     const index = findForkPoint(own, report.outline);
     if (index === null) return false;
     const isLasting = now - (this.#alarms.get(peer)?.since ?? now) > this.#options.staleLeaderMs;
-    if (isFresh && mustStopAfterFork(own, report.outline, index, isLasting))
+    if (isFresh && mustStopAfterFork(own, report.outline, index, isLasting)) {
       this.#options.stop({ peer, index });
-    else this.#raiseAlarm({ peer, index, stopped: null });
+    } else {
+      this.#raiseAlarm({ peer, index, stopped: null });
+    }
     return true;
   }
 

@@ -111,8 +111,9 @@ export class RollbackDetector {
       this.#sendWriteCount(event.peer);
     } else if (event.type === 'peerMessages') {
       for (const message of event.messages) this.#receive(event.peer, message);
-      if (this.#rolledBack.has(event.peer))
+      if (this.#rolledBack.has(event.peer)) {
         return { ...event, messages: event.messages.filter(isSafeAfterRollback) };
+      }
     }
     return event;
   }

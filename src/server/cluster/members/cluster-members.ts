@@ -200,8 +200,9 @@ export class ClusterMembers {
   get known(): KnownMembers | null {
     if (this.#committedMembership === null) return null;
     const members = new Map<string, string[]>();
-    for (const id of new Set(this.#memberships.flatMap(membersOf)))
+    for (const id of new Set(this.#memberships.flatMap(membersOf))) {
       members.set(nodeNameOf(id), [...(members.get(nodeNameOf(id)) ?? []), incarnationOf(id)]);
+    }
     const peers = [...members.keys()].flatMap((name) => this.#addressesOf(name));
     return { peers, members, level: this.level };
   }
@@ -331,10 +332,12 @@ export class ClusterMembers {
   respondToJoin(request: JoinRequest, runtime: MembershipRuntime | null, links: MemberLinks): PeerMessage {
     const response = this.#decideJoin(request, runtime);
     const id = memberId(request.nodeId, request.incarnation);
-    if (response.type === 'reject')
+    if (response.type === 'reject') {
       this.#effects.explain?.({ about: 'members', peer: id }, `join request rejected: ${response.message}`);
-    if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id)))
+    }
+    if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id))) {
       this.#updateLinks(links);
+    }
     return response;
   }
 
@@ -374,36 +377,44 @@ export class ClusterMembers {
     const genesis = this.#genesis;
     const committed = this.#committedMembership;
     // An empty node cannot know which of the two names is the mistyped one.
-    if (clusterName !== own)
+    if (clusterName !== own) {
       return reject(
         'WRONG_CLUSTER',
         genesis === null
           ? `${self} has no data and a different cluster name, "${own}": run quorate doctor to find the misconfigured node`
           : `${self} belongs to cluster "${own}"; use that name`,
       );
-    if (genesis === null || committed === null)
+    }
+    if (genesis === null || committed === null) {
       return reject(
         'NOT_BOOTSTRAPPED',
         `${self} has no data, and its peer list is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
       );
-    if (clusterId !== null && clusterId !== genesis.clusterId)
+    }
+    if (clusterId !== null && clusterId !== genesis.clusterId) {
       return reject('WRONG_CLUSTER', `${self} belongs to a different cluster named "${own}"`);
-    if (!isName(name) || !isAddress(address) || (zone !== null && !isName(zone)))
+    }
+    if (!isName(name) || !isAddress(address) || (zone !== null && !isName(zone))) {
       return reject('INVALID_ARGUMENT', 'invalid name, address or zone for the new member');
+    }
     const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
-    if (needed !== null)
+    if (needed !== null) {
       return reject(
         'FORMAT_UNSUPPORTED',
         `cluster "${own}" has feature level ${releaseForFeatureLevel(this.level)}, which ${name} does not support; run ${needed} there`,
       );
+    }
     const id = memberId(name, incarnation);
     const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);
-    if (present.includes(id))
+    if (present.includes(id)) {
       return { type: 'admitted', genesis, ...committed, clients: this.#clientsExcept(name) };
-    if (runtime !== null && present.some((each) => runtime.loop.view.linkIdOf(each) !== null))
+    }
+    if (runtime !== null && present.some((each) => runtime.loop.view.linkIdOf(each) !== null)) {
       return reject('MEMBER_RUNNING', `member ${name} is already running with another data directory`);
-    if (memberSince !== null && committed.index > memberSince)
+    }
+    if (memberSince !== null && committed.index > memberSince) {
       return reject('MEMBER_REPLACED', `this data directory is no longer a member of cluster "${own}"`);
+    }
     // A node that is repairing itself, or joining a recovered cluster, still knows its cluster or its former directory.
     const isEmpty = memberSince === null && clusterId === null && request.replaces === null;
     if (isEmpty && present.some((former) => !this.#withoutData.has(former))) this.#effects.wiped(name);
@@ -431,12 +442,13 @@ export class ClusterMembers {
     if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
     const { voters } = this;
     const names = voters.map(nodeNameOf).join(', ');
-    if (2 * voters.filter((id) => !this.#withoutData.has(id)).length > voters.length)
+    if (2 * voters.filter((id) => !this.#withoutData.has(id)).length > voters.length) {
       return reject(
         'UNAVAILABLE',
         `${this.#settings.id} currently has no leader. This node will join automatically once a majority of ${names} ` +
           'elects one. If that takes more than a few seconds, run quorate doctor',
       );
+    }
     return reject(
       'UNAVAILABLE',
       `${this.#settings.id} has data but no leader: a majority of ${names} must be running with their existing data. ` +

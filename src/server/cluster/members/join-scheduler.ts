@@ -186,8 +186,9 @@ export class JoinScheduler {
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),
       onRecoveredCluster: (address, genesis) => this.#effects.superseded(formatEndpoint(address), genesis),
       onWrongServer: (peer, message, code) => {
-        if (code === 'UNAUTHENTICATED')
+        if (code === 'UNAUTHENTICATED') {
           this.#certificateRejections.set(peer, { at: this.#options.clock.now(), message });
+        }
         this.#recordRejection(peer, `cannot connect to ${peer}: ${message}`);
       },
     };
@@ -206,8 +207,9 @@ export class JoinScheduler {
     if (code === 'MEMBER_RUNNING') return this.#onDuplicateReported(reason);
     // This version of Quorate does not support the cluster's feature level (format and protocol version), so stop.
     // Nodes before 0.3 say that with PROTOCOL_MISMATCH.
-    if (code === 'FORMAT_UNSUPPORTED' || code === 'PROTOCOL_MISMATCH')
+    if (code === 'FORMAT_UNSUPPORTED' || code === 'PROTOCOL_MISMATCH') {
       return this.#effects.failed(new QuorateError('FORMAT_UNSUPPORTED', reason));
+    }
     if (code === 'NO_QUORUM' || code === 'NOT_BOOTSTRAPPED') this.#rejections.delete(peer);
     else this.#recordRejection(peer, reason);
   }
@@ -224,7 +226,8 @@ export class JoinScheduler {
     const now = this.#options.clock.now();
     const isStill = this.#duplicate !== null && now - this.#duplicate.until < DUPLICATE_RESET_MS;
     this.#duplicate = { since: isStill ? (this.#duplicate?.since ?? now) : now, until: now };
-    if (now - this.#duplicate.since >= Math.max(DUPLICATE_CONFIRM_MS, 2 * this.#options.everyMs))
+    if (now - this.#duplicate.since >= Math.max(DUPLICATE_CONFIRM_MS, 2 * this.#options.everyMs)) {
       this.#effects.failed(new QuorateError('MEMBER_RUNNING', reason));
+    }
   }
 }

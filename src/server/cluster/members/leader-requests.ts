@@ -93,11 +93,12 @@ export class LeaderRequests {
 
   /** Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`. */
   async callRoute(call: RouteCall, sender: SenderIdentity, timeoutMs: Millis): Promise<string> {
-    if (call.query.length > MAX_ROUTE_TEXT_LENGTH)
+    if (call.query.length > MAX_ROUTE_TEXT_LENGTH) {
       throw new QuorateError(
         'REQUEST_TOO_LARGE',
         `the parameters exceed ${MAX_ROUTE_TEXT_LENGTH} characters`,
       );
+    }
     const result = await this.#request(call, sender, timeoutMs);
     if (result.type === 'responded') return result.json;
     throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${result.type}`);
@@ -108,8 +109,9 @@ export class LeaderRequests {
     return this.#admit(open, async () => {
       for (;;) {
         const runtime = this.#runtime;
-        if (runtime === null)
+        if (runtime === null) {
           throw new QuorateError('UNAVAILABLE', 'this node has stopped serving; use another node');
+        }
         const { isLeader, reachableLeader: leader } = runtime.loop.view;
         if (isLeader || leader !== null) {
           const result =
@@ -117,8 +119,9 @@ export class LeaderRequests {
           if (result.type === 'failed') throw failureToError(result);
           if (result.type !== 'notLeader') return result;
         }
-        if (this.#remainingMs(open) === 0)
+        if (this.#remainingMs(open) === 0) {
           throw new QuorateError('NO_QUORUM', `no leader accepted ${nounOf(task)} within ${timeoutMs} ms`);
+        }
         await this.#polled();
       }
     });
@@ -165,11 +168,12 @@ export class LeaderRequests {
   }
 
   async #admit<T>(open: OpenRequest, work: () => Promise<T>): Promise<T> {
-    if (this.#openCount >= MAX_OPEN_REQUESTS)
+    if (this.#openCount >= MAX_OPEN_REQUESTS) {
       throw new QuorateError(
         'OVERLOADED',
         `${MAX_OPEN_REQUESTS} requests to the leader are pending; try again later`,
       );
+    }
     this.#openCount += 1;
     try {
       // A leader that was replaced without noticing would otherwise respond "nothing to change" from an old membership.
@@ -189,8 +193,9 @@ export class LeaderRequests {
       const { role, commitIndex, mayReconfigure } = raft.status();
       const leads = role === 'leader';
       // A leader that removes itself steps down as soon as the change is committed.
-      if ((leads || hasBegun) && isChangeApplied(task, raft.membershipAt(commitIndex).membership))
+      if ((leads || hasBegun) && isChangeApplied(task, raft.membershipAt(commitIndex).membership)) {
         return { type: 'committed', hasChanged: hasBegun, index: commitIndex };
+      }
       if (!leads) return leadershipLost(task, { hasBegun });
       if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun });
       if (mayReconfigure) hasBegun = this.#node.begin(task) || hasBegun;
@@ -220,8 +225,9 @@ export class LeaderRequests {
       const timeoutMs = this.#remainingMs(open);
       this.#node.send(leader, { type: 'adminRequest', request, task, principal, credential, timeoutMs });
       for (; forwarded.result === null; await this.#polled()) {
-        if (this.#runtime !== runtime || view.linkIdOf(leader) !== link)
+        if (this.#runtime !== runtime || view.linkIdOf(leader) !== link) {
           return leadershipLost(task, { hasBegun: true });
+        }
         if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun: true });
       }
     } finally {
@@ -233,9 +239,11 @@ export class LeaderRequests {
       const { commitIndex, membership } = runtime.raft.status();
       return commitIndex < index && [...membership.voters, ...membership.learners].includes(view.self);
     };
-    if (result.type === 'committed')
-      while (this.#runtime === runtime && isBehind(result.index) && this.#remainingMs(open) > 0)
+    if (result.type === 'committed') {
+      while (this.#runtime === runtime && isBehind(result.index) && this.#remainingMs(open) > 0) {
         await this.#polled();
+      }
+    }
     return result;
   }
 
@@ -283,8 +291,9 @@ function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boo
 }
 
 function timeoutError(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): QuorateError {
-  if (hasBegun)
+  if (hasBegun) {
     return new QuorateError('TIMEOUT', `${nounOf(task)} timed out; ${describeUnknownOutcome(task)}`);
+  }
   const message = 'timed out waiting for another membership or leader change; try again';
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }

@@ -26,10 +26,11 @@ type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type
 
 /** Describes a change for the audit log and for traces. It leaves out the parts of a URL that may hold a password. */
 export function describeMemberChange(change: MemberChange): string {
-  if (change.type === 'place')
+  if (change.type === 'place') {
     return change.placement === null
       ? 'clear the placement policy'
       : `place ${formatPlacement(change.placement)}`;
+  }
   const role = 'isReplica' in change && change.isReplica ? ' as a replica' : '';
   const where = 'peerUrls' in change ? ` at ${change.peerUrls.map(addressFromPeerUrl).join()}` : '';
   return `${change.type === 'register' ? 'add' : change.type} ${change.id}${role}${where}`;
@@ -43,11 +44,12 @@ export function checkMemberChange(change: MemberChange): void {
   if (!('peerUrls' in change)) return;
   const { peerUrls } = change;
   const areValid = peerUrls.every((url) => isAddress(addressFromPeerUrl(url) ?? ''));
-  if (!areValid || peerUrls.length === 0 || peerUrls.length > MAX_PEER_URLS)
+  if (!areValid || peerUrls.length === 0 || peerUrls.length > MAX_PEER_URLS) {
     throw rejection(
       'invalidAddress',
       `a member requires 1 to ${MAX_PEER_URLS} peer addresses in HOST:PORT format`,
     );
+  }
 }
 
 /**
@@ -63,11 +65,12 @@ export function planMemberChange(change: MemberChange, context: MembershipContex
   checkMemberChange(change);
   if (isChangeApplied(change, { ...status.membership, outgoing: [] })) return null;
   const next = planChange(change, { ...status.membership, roster }, context);
-  if (!status.mayReconfigure)
+  if (!status.mayReconfigure) {
     throw new QuorateError(
       'CONFLICT',
       'another membership change is in progress; try again when it completes',
     );
+  }
   return next;
 }
 
@@ -102,8 +105,9 @@ interface FoundMember {
 /** `id` is the name of a node, or the number of a registration. */
 function findMember(id: string, membership: Membership): FoundMember {
   const { registrations = [] } = membership;
-  if (nodeNamesOf(membership).has(id))
+  if (nodeNamesOf(membership).has(id)) {
     return { name: id, registration: registrations.find(({ name }) => name === id) ?? null };
+  }
   const registration = registrations.find(({ number }) => number === id) ?? null;
   return { name: registration?.name ?? null, registration };
 }
@@ -175,8 +179,9 @@ function planInvitation(
   const isInvited = invited.includes(name);
   const { name: present, registration } = findMember(name, membership);
   if (isReplica && placement !== undefined) throw placementDecides();
-  if (!isInvited && (present !== null || registration !== null))
+  if (!isInvited && (present !== null || registration !== null)) {
     throw invalidArgumentError(`${name} is already a member; to re-add it, remove it first`);
+  }
   if (!isInvited) checkRoom(membership);
   const next = isInvited ? membership : { ...membership, invited: [...invited, name].toSorted() };
   if (!isReplica) return next;
@@ -185,8 +190,9 @@ function planInvitation(
 
 function checkRoom(membership: Membership): void {
   const unnamed = (membership.registrations ?? []).filter(({ name }) => name === null);
-  if (nodeNamesOf(membership).size + unnamed.length >= MAX_MEMBERS)
+  if (nodeNamesOf(membership).size + unnamed.length >= MAX_MEMBERS) {
     throw invalidArgumentError(`a cluster can have at most ${MAX_MEMBERS} members`);
+  }
 }
 
 function planRemoval(
@@ -216,11 +222,12 @@ function planPromotion(id: string, membership: Membership, { isCaughtUp }: Membe
   const notYet = (state: string): QuorateError =>
     rejection('notCaughtUp', `cannot promote ${name ?? id} yet: it ${state}`, 'CONFLICT');
   if (replica === undefined) throw notYet('has not joined');
-  if (registration?.isReplica !== true)
+  if (registration?.isReplica !== true) {
     throw rejection(
       'notReplica',
       `${name} was not added as a replica: it is promoted automatically once it catches up`,
     );
+  }
   if (!isCaughtUp(replica)) throw notYet('is not connected to the leader, or has not caught up');
   return withVoters(membership, [...membership.voters, replica]);
 }
@@ -243,8 +250,9 @@ function planUpdate(
   const { peerUrls } = change;
   const address = addressFromPeerUrl(peerUrls[0] ?? '') ?? '';
   checkAddressesAreFree(change, found, membership);
-  if (name !== null && !isReachable(address, addressesExcept(name, context.roster)))
+  if (name !== null && !isReachable(address, addressesExcept(name, context.roster))) {
     throw rejection('invalidAddress', `the other members cannot reach ${name} at ${address}`);
+  }
   const roster = context.roster.map((each) =>
     nodeNameOf(each.id) === name && !hasAddress(change, each.address) ? { ...each, address } : each,
   );
@@ -268,8 +276,9 @@ function checkAddressesAreFree(
     ...addressesExcept(own.name ?? '', roster),
     ...registered.flatMap(({ peerUrls }) => peerUrls.flatMap((url) => addressFromPeerUrl(url) ?? [])),
   ].find((address) => hasAddress(wanted, address));
-  if (taken !== undefined)
+  if (taken !== undefined) {
     throw rejection('addressInUse', `peer address ${taken} is already used by another member`);
+  }
 }
 
 function replaceRegistration(

@@ -59,7 +59,8 @@ export function configuredMembers({ id: self, peers, zone }: NodeSettings): Memb
 /** A joint membership is half of a change: the new voters do not count as voters yet, and the former ones still do. */
 function roleOf(id: MemberId, membership: Membership): MemberInfo['role'] {
   const { voters, outgoing, learners } = membership;
-  if (!(outgoing.length === 0 ? voters : outgoing).includes(id))
+  if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) {
     return canRemainNonVoter(membership, id) ? 'replica' : 'learner';
+  }
   return [...voters, ...learners].some((each) => nodeNameOf(each) === nodeNameOf(id)) ? 'voter' : 'leaving';
 }

@@ -76,14 +76,17 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   // A node keeps its number. So one that is a member, or that has a registration, claims no other registration.
   const mayClaim = present.length === 0 && !registrations.some((each) => each.name === name);
   const claimed = mayClaim ? findUnclaimedRegistration(membership, joiner.address) : undefined;
-  if (present.length === 0 && claimed === undefined && !invited.includes(name))
+  if (present.length === 0 && claimed === undefined && !invited.includes(name)) {
     return notAMemberMessage(name) + describeUnclaimedRegistrations(membership, joiner.address);
+  }
   if (present.some(isUp)) return `${name} is already running with another data directory`;
-  if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
+  if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS)) {
     return `the previous ${name} may still reconnect; it will be replaced after ${REPLACE_AFTER_MS / 1_000} s`;
+  }
   const { id, address, zone = null } = joiner;
-  if (!isReachable(address, addressesExcept(name, roster)))
+  if (!isReachable(address, addressesExcept(name, roster))) {
     return `${name} advertises ${address}, which is unreachable from other hosts; set its address in --peers`;
+  }
   if (!status.mayReconfigure) return 'another membership change is in progress';
   const others = membership.learners.filter((each) => nodeNameOf(each) !== name);
   return {

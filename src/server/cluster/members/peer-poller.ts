@@ -113,11 +113,12 @@ export class PeerPoller {
     const { retired, nodeId } = this.#options.identity;
     const couldBefore = this.#couldReturn;
     this.#couldReturn = retired?.kind === 'survivor' && mayRejoin(poll, retired.initialMember?.id ?? null);
-    if (couldBefore && this.#couldReturn)
+    if (couldBefore && this.#couldReturn) {
       this.#options.returns(
         `${nodeId} was retired by quorate recover, but its cluster is still serving without it`,
         findLeaderStatus(poll)?.log ?? null,
       );
+    }
   }
 
   #ask(peers: readonly PeerEndpoint[], done: (poll: PeerPoll | null) => void): void {
@@ -131,8 +132,9 @@ export class PeerPoller {
     const cancels = [...open].map(([key, peer]) =>
       exchange(peer, own(), (outcome) => {
         open.delete(key);
-        if (outcome === 'busy') busy.push(peer.id);
-        else if (outcome !== 'silent') {
+        if (outcome === 'busy') {
+          busy.push(peer.id);
+        } else if (outcome !== 'silent') {
           heard.push(outcome);
           this.#compareWith(outcome);
         }
@@ -167,8 +169,9 @@ export class PeerPoller {
   }
 
   #dropStaleConflicts(): void {
-    for (const [peer, { lastContactAt }] of this.#conflicts)
+    for (const [peer, { lastContactAt }] of this.#conflicts) {
       if (this.#options.clock.now() - lastContactAt > ALARM_MS) this.#conflicts.delete(peer);
+    }
   }
 }
 

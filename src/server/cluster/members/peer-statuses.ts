@@ -15,8 +15,9 @@ export interface PeerPoll {
 export function recoveryBlocker(poll: PeerPoll): string | null {
   const { own, heard } = poll;
   const recoveredCluster = heard.find((each) => each.state === 'running' && succeeds(each, own));
-  if (recoveredCluster !== undefined)
+  if (recoveredCluster !== undefined) {
     return `${nodeNameOf(recoveredCluster.member)} is running in recovered cluster ${recoveredCluster.lineage[0]}`;
+  }
   const leader = runningIn(poll).find((each) => each.leader !== null)?.leader ?? null;
   if (leader !== null) return `${nodeNameOf(leader)} is the leader`;
   const majority = runningMajority(poll);
@@ -45,8 +46,9 @@ export function mayRejoin(poll: PeerPoll, initialMember: MemberId | null): boole
  *   outlived    one has replaced the other, which still has a leader
  */
 export function splitBrainKindOf(one: PeerStatus, other: PeerStatus): 'siblings' | 'outlived' | null {
-  if (one.state !== 'running' || other.state !== 'running' || one.lineage[0] === other.lineage[0])
+  if (one.state !== 'running' || other.state !== 'running' || one.lineage[0] === other.lineage[0]) {
     return null;
+  }
   if (succeeds(one, other)) return other.leader === null ? null : 'outlived';
   if (succeeds(other, one)) return one.leader === null ? null : 'outlived';
   return one.lineage.some((id) => other.lineage.includes(id)) ? 'siblings' : null;
@@ -75,7 +77,11 @@ function runningMajority(poll: PeerPoll): readonly string[] | null {
       ? running.some(({ member }) => member === voter)
       : busy.includes(nodeNameOf(voter)) || running.some(({ linked }) => linked.includes(voter));
   const { voterLists } = running.toSorted((a, b) => b.membershipIndex - a.membershipIndex)[0] ?? own;
-  if (voterLists.length === 0 || voterLists.some((voters) => 2 * voters.filter(runs).length <= voters.length))
+  if (
+    voterLists.length === 0 ||
+    voterLists.some((voters) => 2 * voters.filter(runs).length <= voters.length)
+  ) {
     return null;
+  }
   return [...new Set(voterLists.flat().filter(runs).map(nodeNameOf))].toSorted();
 }

@@ -28,10 +28,11 @@ export function parsePlacement(text: PlacementText): Placement {
   const repeated = [zones, leaderZones].flatMap((list) => list.filter((zone, at) => list.indexOf(zone) < at));
   if (repeated.length > 0) throw invalidArgumentError(`zone "${repeated[0]}" is listed twice`);
   const voteless = leaderZones.find((zone) => !zones.includes(zone));
-  if (voteless !== undefined)
+  if (voteless !== undefined) {
     throw invalidArgumentError(
       `the leader cannot be in zone "${voteless}", which has no voters; choose one of ${zones.join(', ')}`,
     );
+  }
   return {
     voters: voters.toSorted((a, b) => (a.zone < b.zone ? -1 : 1)),
     leaderZones,
@@ -45,8 +46,9 @@ function splitList(text: string): readonly string[] {
 
 function parseZoneCount(text: string): ZoneCount {
   const [, zone, digits] = /^(.*)=(\d+)$/u.exec(text) ?? [];
-  if (!isName(zone))
+  if (!isName(zone)) {
     throw invalidArgumentError(`"${text}" is not in ZONE=NUMBER format; expected a list such as a=2,b=2,c=1`);
+  }
   const count = Number(digits);
   if (count >= 1 && count <= MAX_MEMBERS) return { zone, count };
   throw invalidArgumentError(

@@ -59,11 +59,12 @@ export function nextMembership(
     const voter = voterWithSameName(id);
     return voter !== undefined && conditionOf(voter).isConnected;
   });
-  if (unneeded !== undefined)
+  if (unneeded !== undefined) {
     return {
       membership: { ...membership, learners: learners.filter((id) => id !== unneeded) },
       reason: 'removing a learner: the voter with the same name has reconnected',
     };
+  }
   const promoted = learners.find(
     (id) =>
       conditionOf(id).isCaughtUp &&

@@ -58,8 +58,9 @@ export class PeerStability {
     this.#membership = membership;
     const members = membersOf(membership);
     for (const id of members) this.#recordOf(id, now);
-    for (const [id, { connectedAt }] of this.#peers)
+    for (const [id, { connectedAt }] of this.#peers) {
       if (connectedAt === null && !members.includes(id)) this.#peers.delete(id);
+    }
   }
 
   linkUp(id: MemberId, now: Millis): void {
@@ -93,17 +94,20 @@ export class PeerStability {
   onLeadershipChanged({ leader, term, isTransfer }: LeadershipStatus, now: Millis): void {
     const former = this.#leader;
     if (leader === null) {
-      if (former !== null)
+      if (former !== null) {
         this.#leader = { ...former, end: former.end ?? (isTransfer ? 'transfer' : 'lost') };
+      }
       return;
     }
     const isSame = former?.term === term;
     this.#leader = { id: leader, term, since: isSame ? former.since : now, end: null };
     if (former === null || isSame) return;
     const descent = leaderRankOf(this.#membership, leader) - leaderRankOf(this.#membership, former.id);
-    if (former.end === 'lost' || (descent > 0 && now - former.since < MIN_STABLE_MS))
+    if (former.end === 'lost' || (descent > 0 && now - former.since < MIN_STABLE_MS)) {
       this.recordFailure(former.id, now);
-    else if (descent >= 0) this.#recordOf(former.id, now).troubleAt = now;
+    } else if (descent >= 0) {
+      this.#recordOf(former.id, now).troubleAt = now;
+    }
   }
 
   /** Whether the peer has been connected for long enough to get a vote. */

@@ -130,8 +130,9 @@ export class AdmissionControl {
   #checkOverload(kind: ClientRequest['kind'], sender: RequestOrigin): string | null {
     const limit = this.#limits[kind];
     const open = this.#requests.countOf(kind);
-    if (open < limit.max || (open < this.#hardLimit && this.#isWithinFairShare(sender, limit.max)))
+    if (open < limit.max || (open < this.#hardLimit && this.#isWithinFairShare(sender, limit.max))) {
       return null;
+    }
     limit.recordRejection();
     return `the node is overloaded: too many pending ${kind}s`;
   }

@@ -138,8 +138,9 @@ export class ClientMemory implements ResponseMemory {
   setRequestBytes(reservation: Reservation, bytes: number): void {
     this.setUsage(reservation, 0, bytes);
     const maxBytes = this.#maxBytes * SHARE_FOR_REQUESTS;
-    if (this.#pools.requests.bytes > maxBytes)
+    if (this.#pools.requests.bytes > maxBytes) {
       this.#disconnectWhile(() => this.#pools.requests.bytes > maxBytes * LOW_WATER_FRACTION, 'requests');
+    }
     this.enforceLimit();
   }
 
@@ -196,8 +197,9 @@ export class ClientMemory implements ResponseMemory {
           reservation.use === 'responses' &&
           reservation.bytes > 0 &&
           reservation.lastProgressAt <= stalledSince
-        )
+        ) {
           this.#disconnect(reservation);
+        }
       }
       if (this.#hasWaiters) this.#scheduleStallCheck();
     });

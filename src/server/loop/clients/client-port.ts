@@ -310,8 +310,9 @@ function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: numbe
     const message = `write is too large: ${request.operation.length} bytes; the limit is ${maxOperationBytes}`;
     return invalid('REQUEST_TOO_LARGE', message);
   }
-  if (request.type === 'watch' && request.from < 1)
+  if (request.type === 'watch' && request.from < 1) {
     return invalid('INVALID_ARGUMENT', `watch start revision must be at least 1, got ${request.from}`);
+  }
   const number = findInvalidNumber(request);
   return number === null ? request : invalid('INVALID_ARGUMENT', `the number ${number} is out of range`);
 }

@@ -256,8 +256,9 @@ export class ClientConnections {
     });
     this.#requests.openConnection(connection);
     this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS);
-    if (isLocal && !this.members.hasSelf)
+    if (isLocal && !this.members.hasSelf) {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
+    }
   }
 
   /** Called after entries were applied. Cancels the watches that new access rules forbid. */
@@ -414,8 +415,9 @@ export class ClientConnections {
     const rejection = this.#runCheckCatchingBugs(() =>
       checkWriteRequest(message, this.#limits, this.#deps.peers.featureLevel(), access && { access, sender }),
     );
-    if (rejection !== null)
+    if (rejection !== null) {
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
+    }
     if (leaderless !== null) {
       this.#meters.recordWriteFailure('NO_QUORUM');
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');

@@ -99,12 +99,13 @@ export class RequestAuditor {
 
   /** Records a read that is about to be executed, if it concerns keys that `auditReads` selects. */
   recordRead(sender: AuditedSender, query: AnyQuery): void {
-    if (this.#reads !== null)
+    if (this.#reads !== null) {
       this.#recordReadKeys(
         sender,
         query.type,
         keysFor('read', requiredPermissionsForQuery(query), this.#reads),
       );
+    }
   }
 
   recordWatch(sender: AuditedSender, range: KeyRange): void {
@@ -191,8 +192,9 @@ export class RequestAuditor {
 
   /** Records a write that the leader or the state machine has rejected. This node's rules tell which permission it lacks. */
   #recordDenial(request: WriteRequest, sender: AuditedSender, code: ErrorCode): void {
-    if (this.#open.get(request)?.audit === 'rejected')
+    if (this.#open.get(request)?.audit === 'rejected') {
       return this.#writeAuditRecord(request, { outcome: 'not-applied', code });
+    }
     this.#close(request);
     const permissions = code === 'PERMISSION_DENIED' ? this.#machine.access.permissionsOf(request) : null;
     const denial = permissions?.check(requiredPermissions(decodeWrite(request)));
@@ -209,8 +211,9 @@ export class RequestAuditor {
    * Records all audited writes that are still pending. Called when the node's event loop has stopped permanently.
    */
   recordUnresponsive(): void {
-    for (const request of this.#open.keys())
+    for (const request of this.#open.keys()) {
       this.#writeAuditRecord(request, { outcome: outcomeWithoutResponse(request) });
+    }
   }
 
   #writeAuditRecord(
@@ -240,8 +243,9 @@ export class RequestAuditor {
     if (
       (operation.type === 'eventLogWrite' || operation.type === 'loginRenew') &&
       request.principal === 'node'
-    )
+    ) {
       return null;
+    }
     const { permission } = OPS[operation.type];
     if (permission === 'admin') return { audit: 'admin', ...adminTargetOf(operation) };
     return permission === 'keys' ? this.#writeSubjectOf(operation, writes) : null;
@@ -313,10 +317,12 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
   if (operation.type === 'accessChange') return { changes: changeLinesOf(operation.changes) };
-  if (operation.type === 'eventLogWrite')
+  if (operation.type === 'eventLogWrite') {
     return { target: `${EVENT_LOG_KINDS[operation.kind]} ${operation.atMs}` };
-  if (operation.type === 'importBatch')
+  }
+  if (operation.type === 'importBatch') {
     return { target: `id ${operation.id}, batch ${operation.number}, ${operation.records.length} records` };
+  }
   if (operation.type === 'importFinish') {
     const changes = changeLinesOf(operation.accessChanges);
     return { target: `id ${operation.id}, revision ${operation.revision}`, changes };

@@ -122,11 +122,14 @@ export class AutoCompactor {
       ;
       freed === FREED_EVENTS_PER_TURN && dueEvents >= FREED_EVENTS_PER_TURN;
       dueEvents -= FREED_EVENTS_PER_TURN
-    )
+    ) {
       freed = machine.cleanUp(FREED_EVENTS_PER_TURN, before);
-    if ((freed > 0 && machine.hasCompactedEvents) || machine.isFragmented)
+    }
+    if ((freed > 0 && machine.hasCompactedEvents) || machine.isFragmented) {
       this.#cleanUpTimer.at = now + FREE_INTERVAL_MS;
-    else this.#cleanUpTimer.at = machine.hasCompactedEvents ? now + PINNED_RETRY_MS : NEVER;
+    } else {
+      this.#cleanUpTimer.at = machine.hasCompactedEvents ? now + PINNED_RETRY_MS : NEVER;
+    }
   }
 
   /** Proposes a `compact` if history is older, longer or larger than the policy allows. */

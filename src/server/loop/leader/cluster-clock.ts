@@ -56,8 +56,9 @@ export class ClusterClock {
   /** Records the truncation and the appended entries of one write to the log. */
   recordLogWrite({ truncateFrom, append }: Pick<LogWrite, 'truncateFrom' | 'append'>): void {
     if (truncateFrom !== null) this.truncated(truncateFrom);
-    for (const entry of append)
+    for (const entry of append) {
       if (entry.kind === 'command') this.appended(entry.index, peekClusterTime(entry.data));
+    }
   }
 
   /**

@@ -76,10 +76,13 @@ export class PlacementReconciler {
     const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
     this.#committed = status.commitIndex;
     // After a pause of this process, every peer seems to have been unresponsive.
-    if (pausedMs === 0)
-      for (const peer of status.peers)
-        if (transfers.isUnresponsive(peer, now) || peer.health.isDiskDegraded)
+    if (pausedMs === 0) {
+      for (const peer of status.peers) {
+        if (transfers.isUnresponsive(peer, now) || peer.health.isDiskDegraded) {
           stability.recordTrouble(peer.id, now);
+        }
+      }
+    }
     if (!status.mayReconfigure) return;
     const next = nextMembership(status.membership, status.id, conditionOf);
     if (next === null) return transfers.transferToPreferredZone((id) => conditionOf(id).isCaughtUp, now);

@@ -70,14 +70,16 @@ export class TransferRequests {
     const { self, leader, term } = this.#view;
     const reject = (reason: string): void =>
       request.respond({ ok: false, code: 'TRANSFER_REJECTED', reason });
-    if (!this.#view.isLeader)
+    if (!this.#view.isLeader) {
       return reject(
         leader === null
           ? 'there is no leader'
           : `${nodeNameOf(self)} is not the leader; the leader is ${nodeNameOf(leader)}`,
       );
-    if (request.to === nodeNameOf(self))
+    }
+    if (request.to === nodeNameOf(self)) {
       return request.respond({ ok: true, leader: nodeNameOf(self), term, leaderlessMs: 0 });
+    }
     const target = this.#targetOf(request.to, now);
     if (typeof target === 'string') return reject(target);
     const ref = this.#nextRef;
@@ -169,14 +171,17 @@ export class TransferRequests {
   #whyCannotTakeOver(peer: PeerStatus, { commitIndex }: RaftStatus, now: Millis): string | null {
     const { id, linkUp, contactAt, state, matchIndex, health } = peer;
     const name = nodeNameOf(id);
-    if (!linkUp || this.#view.linkIdOf(id) === null)
+    if (!linkUp || this.#view.linkIdOf(id) === null) {
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
+    }
     if (this.isUnresponsive(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
-    if (commitIndex - matchIndex > MAX_LAG_ENTRIES)
+    if (commitIndex - matchIndex > MAX_LAG_ENTRIES) {
       return `${name} is ${commitIndex - matchIndex} entries behind`;
-    if (health.isDiskDegraded)
+    }
+    if (health.isDiskDegraded) {
       return `${name} has a slow disk (retry after it logs "disk is no longer degraded")`;
+    }
     if (!health.isCaughtUp) return `${name} is still applying committed entries`;
     if (this.#space.membersUnderPressure.includes(id)) return `${name} is low on disk space or memory`;
     return null;
@@ -200,13 +205,15 @@ export class TransferRequests {
     if (leader === null) return;
     for (const { to, target, since, respond } of this.#undecided) {
       const took = leader === target || (to === null && leader !== self);
-      if (took) respond({ ok: true, leader: nodeNameOf(leader), term, leaderlessMs: now - since });
-      else
+      if (took) {
+        respond({ ok: true, leader: nodeNameOf(leader), term, leaderlessMs: now - since });
+      } else {
         respond({
           ok: false,
           code: 'TIMEOUT',
           reason: `${nodeNameOf(target)} did not become leader within ${now - since} ms; the leader is ${nodeNameOf(leader)}`,
         });
+      }
     }
     this.#undecided.clear();
   }

@@ -135,8 +135,9 @@ export class BoundedReads {
     const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);
     if (reached.length === 0) return;
     this.#unappliedProofs = this.#unappliedProofs.filter(({ index }) => index > applied);
-    for (const { requestedAt } of reached)
+    for (const { requestedAt } of reached) {
       this.#provenAt = Math.max(this.#provenAt ?? requestedAt, requestedAt);
+    }
     if (this.#waiting.length > 0) this.#serveWaiting(now);
     if (this.#waiting.length > 0) this.#needsReadIndex = true;
   }

@@ -143,8 +143,9 @@ export class ReadPath {
 
   /** Handles a follower's request for a read index. */
   onReadIndexRequest(peer: MemberId, batch: number, now: Millis): void {
-    if (!this.#view.isLeader)
+    if (!this.#view.isLeader) {
       return this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index: null });
+    }
     this.#requestReadIndex(
       { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now },
       now,
@@ -157,8 +158,9 @@ export class ReadPath {
     if ((!isWanted && this.#unconfirmed.length === 0) || this.#backoffTimer.at !== NEVER) return;
     if (this.#view.isLeader) {
       const requests = this.#unconfirmed.takeAll();
-      if (requests.length > 0 || isWanted)
+      if (requests.length > 0 || isWanted) {
         this.#requestReadIndex({ type: 'clients', requests, requestedAt: now }, now);
+      }
       return;
     }
     const leader = this.#view.reachableLeader;

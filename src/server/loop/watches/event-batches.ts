@@ -108,8 +108,9 @@ export class EventBatchCache {
   batchesOf(revisionChanges: RevisionChanges, previous: boolean, batchBytes: number): Iterable<EventBatch> {
     const { changes, hasMore } = revisionChanges;
     const [change] = changes;
-    if (change === undefined || hasMore)
+    if (change === undefined || hasMore) {
       return toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs);
+    }
     const cache = previous ? this.#withPrevious : this.#withoutPrevious;
     const name = changes.length === 1 ? change.position : changes;
     const shared = cache.get(name);

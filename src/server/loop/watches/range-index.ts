@@ -118,9 +118,11 @@ function insertItem<T>(tree: IntervalTree<T>, range: TextRange, item: T): Interv
 function removeItem<T>(tree: IntervalTree<T>, range: TextRange, item: T): IntervalTree<T> {
   if (tree === null) return null;
   const order = compare(range, tree.range);
-  if (order < 0) tree.left = removeItem(tree.left, range, item);
-  else if (order > 0) tree.right = removeItem(tree.right, range, item);
-  else {
+  if (order < 0) {
+    tree.left = removeItem(tree.left, range, item);
+  } else if (order > 0) {
+    tree.right = removeItem(tree.right, range, item);
+  } else {
     tree.items.delete(item);
     if (tree.items.size === 0) return joinTrees(tree.left, tree.right);
   }

@@ -49,8 +49,9 @@ export class UnsentChanges {
       );
       this.#next = next;
       this.#found.push(...positions);
-      if (isMidRevision)
+      if (isMidRevision) {
         yield RANGE_CHECK_COST_US * MAX_SCANNED_PER_CHUNK + CHANGE_COST_US * positions.length;
+      }
       if (isMidRevision && this.#foundWeight < MAX_SYNCED_CHANGES) continue;
       const changes = this.#changes.read(this.#found, next);
       this.#found = [];

@@ -53,8 +53,9 @@ export class WatchMemory {
     const maxAll = maxWatchBytes(this.#limits);
     const exceeded = this.#budget.exceededLimit(principal, watchMemoryBytes(rangeBytes), maxAll);
     if (exceeded === null) return null;
-    if (exceeded === 'share')
+    if (exceeded === 'share') {
       return overloadedRejection(`watches from ${principal} have reached the per-principal memory limit`);
+    }
     return overloadedRejection(`watches have reached this node's memory limit of ${maxAll} bytes`);
   }
 

@@ -385,8 +385,9 @@ export class Watches {
     if (isLate) {
       const position = changes[0]?.position ?? 0;
       for (const watch of watches) {
-        if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0))
+        if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0)) {
           this.#markUnsynced(watch, position);
+        }
       }
       return costUs;
     }
@@ -407,9 +408,10 @@ export class Watches {
           else this.#markUnsynced(watch, batch.position);
         }
         count += receivers.length;
-        if (receivers.length > 0)
+        if (receivers.length > 0) {
           costUs +=
             costs.MESSAGE_COST_US + this.#send(connection, receivers, batch) / costs.SENT_BYTES_PER_US;
+        }
       }
       if (count === 0) break;
     }
@@ -448,8 +450,13 @@ export class Watches {
 
   /** Runs the task of a watch that is behind. */
   #catchUp(watch: ServerWatch): 'done' | 'more' | 'nextTurn' {
-    if (this.#unchecked !== null || !this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch))
+    if (
+      this.#unchecked !== null ||
+      !this.#hasSendBudget(watch.connection) ||
+      this.#mustWaitForUnsent(watch)
+    ) {
       return 'nextTurn';
+    }
     this.#history ??= new EventBatchCache(this.#clusterTimeMs);
     this.#deps.scheduler.catchUp.charge(
       watch.principal,

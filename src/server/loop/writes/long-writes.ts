@@ -61,10 +61,11 @@ export function estimateRequestKeyCount(
 
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
 export function mayAffectManyKeys(operation: Bytes): boolean {
-  if (peekOperationType(operation) !== 'txn')
+  if (peekOperationType(operation) !== 'txn') {
     return (
       peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.deletesUnnamedKeys === true
     );
+  }
   const decoded = decodeOperationWithAck(operation, NO_SIZE_LIMITS);
   return decoded.ok && hasRange(decoded.value.operation);
 }
@@ -111,8 +112,9 @@ export class LongWrites {
    * gained keys while it waited: each job that a queue worker takes adds a key to the worker's lease.
    */
   costBytes(proposal: Proposal): number {
-    if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke')
+    if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke') {
       proposal.keys = estimateRequestKeyCount(this.#machine, proposal.encoded);
+    }
     return proposalCostBytes(proposal);
   }
 

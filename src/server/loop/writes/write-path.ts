@@ -237,8 +237,9 @@ export class WritePath {
   #flushForwarded(now: Millis): void {
     const leader = this.#hasOlderTermWrites ? null : this.#view.reachableLeader;
     if (leader !== null) return this.#forwarding.send(leader);
-    for (const request of this.#forwarding.takeWaiting())
+    for (const request of this.#forwarding.takeWaiting()) {
       this.#retryLater(request, now, 'the leader is not connected');
+    }
   }
 
   #flushProposals(now: Millis): void {
@@ -284,8 +285,9 @@ export class WritePath {
     invariant(groups !== undefined, 'the Raft core must settle each proposal exactly once');
     this.#proposed.delete(settled.ref);
     groups.forEach((group, offset) => {
-      if (settled.type === 'proposed')
+      if (settled.type === 'proposed') {
         this.#longWrites.recordAppended(group, settled.term, settled.first + offset);
+      }
       group.forEach((proposal, ordinal) => {
         if (settled.type === 'proposed') {
           this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);
@@ -335,10 +337,12 @@ export class WritePath {
     requests?.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
-      if (result === undefined)
+      if (result === undefined) {
         return this.#failWithUnknownOutcome(request, 'INTERNAL', "the leader's response is missing a write");
-      if (result.accepted)
+      }
+      if (result.accepted) {
         return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
+      }
       request.mayApply = result.outcome === 'unknown';
       // NO_QUORUM means that the peer does not lead or is transferring leadership, so a later attempt may
       // succeed.
@@ -353,16 +357,19 @@ export class WritePath {
    */
   peerDown(peer: MemberId): void {
     const message = `lost the connection to leader ${nodeNameOf(peer)} before it responded`;
-    for (const request of this.#forwarding.abandonBatches(peer))
+    for (const request of this.#forwarding.abandonBatches(peer)) {
       this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);
+    }
   }
 
   /** Fails the open writes of this node with NO_QUORUM. Called when there has been no leader for too long. */
   failWithNoQuorum(message: string, now: Millis): void {
-    for (const request of this.#waiting.takeAll())
+    for (const request of this.#waiting.takeAll()) {
       this.#responses.failed(request, 'NO_QUORUM', message, 'not-applied');
-    for (const request of this.appended.takeAll())
+    }
+    for (const request of this.appended.takeAll()) {
       this.#failWithUnknownOutcome(request, 'NO_QUORUM', message);
+    }
     this.#flushForwarded(now);
   }
 
@@ -386,12 +393,16 @@ export class WritePath {
   #rerouteOrReject(proposal: Proposal, now: Millis): void {
     if (proposal.origin.type === 'client') {
       // During a leadership transfer this node still leads but accepts no proposals, so the write must wait.
-      if (this.#view.isLeader)
+      if (this.#view.isLeader) {
         this.#retryLater(proposal.origin.request, now, 'leadership transfer in progress');
-      else this.route(proposal.origin.request);
-    } else if (proposal.origin.type === 'peer')
+      } else {
+        this.route(proposal.origin.request);
+      }
+    } else if (proposal.origin.type === 'peer') {
       this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
-    else proposal.origin.onAppended(null);
+    } else {
+      proposal.origin.onAppended(null);
+    }
   }
 
   #retryLater(request: WriteRequest, now: Millis, reason: string): void {

@@ -110,9 +110,11 @@ export class Scrubber {
     const onRead = (bytes: Uint8Array | null): void => {
       if (this.#halted) return;
       // The snapshot was checked to its end, or was deleted meanwhile.
-      if (bytes === null) this.#checkSnapshots(others, 0);
-      else
+      if (bytes === null) {
+        this.#checkSnapshots(others, 0);
+      } else {
         this.#continueThrottled(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
+      }
     };
     const onError = (error: unknown): void => {
       if (this.#halted) return;

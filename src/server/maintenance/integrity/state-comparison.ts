@@ -160,8 +160,9 @@ export class StateComparison {
   /** Logs a warning for each peer whose state differs from the majority's. Those peers repair themselves. */
   #warnOfDivergedPeers(index: LogIndex, wrong: readonly MemberId[]): void {
     for (const id of wrong) {
-      if (!this.#wrong.has(id))
+      if (!this.#wrong.has(id)) {
         this.#options.warn(`state on ${nodeNameOf(id)} diverges from the majority at index ${index}`);
+      }
       this.#wrong.add(id);
     }
   }

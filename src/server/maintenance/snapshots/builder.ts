@@ -228,8 +228,9 @@ export class SnapshotBuilder {
       this.#restarts += 1;
       return this.#abandon(this.#current, 'releasing compacted keys to relieve memory pressure');
     }
-    if (this.#current !== null && this.#onlyDelaysBackup(this.#current))
+    if (this.#current !== null && this.#onlyDelaysBackup(this.#current)) {
       this.#abandon(this.#current, 'a backup requires a newer snapshot');
+    }
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
     const isDue = isWanted || this.#isDueByLogGrowth || this.#isDueByShrinking || this.#failure !== null;
@@ -258,8 +259,9 @@ export class SnapshotBuilder {
 
   #pinsTooMuchMemory({ log, facts, hasAllRows }: SnapshotInProgress): boolean {
     const { machine, isLowOnMemory } = this.#options;
-    if (hasAllRows || this.#restarts === MAX_RESTARTS || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES)
+    if (hasAllRows || this.#restarts === MAX_RESTARTS || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES) {
       return false;
+    }
     return isLowOnMemory() && machine.history.compactRevision > facts.compactRevision;
   }
 

@@ -116,8 +116,9 @@ export class SnapshotFetcher {
     const isFresh = now - this.#lastProgressAt < REQUEST_TIMEOUT_MS;
     // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only committed
     // entries.
-    if (isFresh && (phase.type === 'receiving' || (phase.type === 'requested' && phase.from === leader)))
+    if (isFresh && (phase.type === 'receiving' || (phase.type === 'requested' && phase.from === leader))) {
       return;
+    }
     if (!installer.mayFetch) return;
     this.#phase = { type: 'requested', from: leader, minIndex };
     this.#lastProgressAt = now;

@@ -58,8 +58,9 @@ export class SnapshotRetention {
     const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex);
     const needed = [...kept, ...pinnedBefore(kept.at(-1)?.last.index ?? 0)];
     if (agreed !== undefined) needed.push(agreed);
-    if (!this.#halted)
+    if (!this.#halted) {
       this.#deleteAllExcept(needed, kept.length === RETAINED_SNAPSHOTS, this.#options.releaseUnpinned);
+    }
   }
 
   /**

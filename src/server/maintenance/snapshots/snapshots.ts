@@ -220,14 +220,18 @@ export class Snapshots {
   receive(peer: MemberId, messages: readonly PeerMessage[]): void {
     if (this.#halted) return;
     for (const message of messages) {
-      if (this.#isDistrusted && message.type === 'snapshotRequest')
+      if (this.#isDistrusted && message.type === 'snapshotRequest') {
         this.#send(peer, { type: 'snapshot', manifest: null });
-      else if (message.type === 'snapshotRequest') {
+      } else if (message.type === 'snapshotRequest') {
         this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
         this.#timer.runBy(IMMEDIATELY);
-      } else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
-      else if (message.type === 'snapshot') this.#fetcher.onManifest(peer, message.manifest);
-      else if (message.type === 'part') this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
+      } else if (message.type === 'partRequest') {
+        this.#source.onPartRequest(peer, message.id, message.part);
+      } else if (message.type === 'snapshot') {
+        this.#fetcher.onManifest(peer, message.manifest);
+      } else if (message.type === 'part') {
+        this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
+      }
     }
   }
 

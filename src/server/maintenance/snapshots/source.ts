@@ -72,8 +72,9 @@ export class SnapshotSource {
   *pinnedByFollowers(index: LogIndex): IterableIterator<SnapshotManifest> {
     for (const { id, matchIndex } of this.#options.connectedFollowers()) {
       const transfer = this.#transfers.get(id);
-      if (transfer !== undefined && matchIndex < index && this.#isWithinPinLimit(transfer))
+      if (transfer !== undefined && matchIndex < index && this.#isWithinPinLimit(transfer)) {
         yield transfer.manifest;
+      }
     }
   }
 
@@ -145,8 +146,9 @@ export class SnapshotSource {
     const transfer = this.#transfers.get(peer);
     // Reject the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
     // wrong state. The receiver then starts again.
-    if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest))
+    if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest)) {
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });
+    }
     if (transfer.waiting.length === MAX_WAITING) return;
     transfer.requestedAt = this.#options.clock.now();
     transfer.waiting.push(part);
@@ -158,8 +160,9 @@ export class SnapshotSource {
     transfer.isSending = part !== undefined && !this.#halted;
     if (part === undefined || this.#halted) return;
     const chunkIndex = chunkIndexOf(part);
-    if (transfer.chunk?.chunkIndex === chunkIndex)
+    if (transfer.chunk?.chunkIndex === chunkIndex) {
       return this.#sendThrottled(transfer, part, transfer.chunk.bytes);
+    }
     this.#readChunk(transfer, chunkIndex).then(
       (bytes) => this.#sendThrottled(transfer, part, bytes),
       (error: unknown) => this.#options.failed(error),

@@ -173,10 +173,12 @@ export class PressureTracker {
     const decoded = decodeOperationWithAck(request.operation, this.#limits);
     if (!decoded.ok) return request;
     const { operation, ackDistance } = decoded.value;
-    if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases)
+    if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases) {
       return `${this.#rejection}, and the reserve for new leases is exhausted`;
-    if (operation.type !== 'queueTake')
+    }
+    if (operation.type !== 'queueTake') {
       return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
+    }
     const take = this.#machine.restrictQueueTake(operation, request.principal);
     if (take === null) return `${this.#rejection}, and the reserve for new queue workers is exhausted`;
     const encoded = encodeOperation(take);

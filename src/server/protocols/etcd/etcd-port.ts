@@ -112,8 +112,9 @@ export class EtcdPort implements EtcdAdapterDeps {
     if (this.#phase === 'draining' || this.#phase === 'closed') return void socket.destroy();
     const admit: IdentifyCaller = (headers) => {
       const sender = authenticate(headers);
-      if ('code' in sender)
+      if ('code' in sender) {
         return new EtcdError(GRPC_CODES_BY_STATUS.get(sender.status) ?? GRPC.UNAUTHENTICATED, sender.message);
+      }
       return this.#createSender(sender.caller, sender.follow);
     };
     const serve = (): void => this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);

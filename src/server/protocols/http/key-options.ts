@@ -13,8 +13,9 @@ export function leaseFromParams({ lease: id, keepLease }: ParamsOf<'put'>): {
   if (id === undefined) return keepLease ? { lease: 'keep' } : {};
   if (keepLease) throw invalidArgumentError('lease and keepLease are mutually exclusive');
   const lease = BigInt(id);
-  if (lease === 0n || BigInt.asIntN(64, lease) !== lease)
+  if (lease === 0n || BigInt.asIntN(64, lease) !== lease) {
     throw invalidArgumentError(`invalid lease ID ${lease}`);
+  }
   return { lease };
 }
 

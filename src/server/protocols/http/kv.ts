@@ -108,8 +108,9 @@ function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {
     throw invalidArgumentError('conditional headers are not supported; use ?ifAbsent or ?ifRevision=N');
   }
-  if (headers['content-range'] !== undefined)
+  if (headers['content-range'] !== undefined) {
     throw invalidArgumentError('PUT writes the whole value; ranges are not supported');
+  }
 }
 
 async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyResponse> {
@@ -209,8 +210,9 @@ async function read(
   });
   const { result } = response;
   const of = revision ?? response.revision;
-  if (result.type === 'historical')
+  if (result.type === 'historical') {
     return { response, revision: of, result: result.result, resume: result.resume };
+  }
   if (result.type === 'txn' || isMetadata(result)) {
     throw new QuorateError('INTERNAL', 'unexpected response to a read');
   }
@@ -231,11 +233,12 @@ function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>)
   if (response.type === 'put') return { revision: response.revision };
   if (response.type === 'delete') return { deleted: response.deleted, revision: response.revision };
   // The counter is sent as a string, because many JSON parsers lose precision with 64-bit numbers.
-  if (response.type === 'increment')
+  if (response.type === 'increment') {
     return {
       value: response.value.toString(),
       revision: response.revision,
       remainingMs: response.remainingMs,
     };
+  }
   throw new QuorateError('INTERNAL', `unexpected response type ${response.type}`);
 }

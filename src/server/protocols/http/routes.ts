@@ -72,8 +72,9 @@ export function serveMetricsPort(
 ): Promise<void> {
   return serveHttp(response, { ...parts, caller: anonymousIdentity('0.0.0.0') }, async (exchange) => {
     const [name] = routesAt(exchange.url.path);
-    if (name === undefined || hasHandler(name) || (name !== 'metrics' && !(name in PROBE_ROUTES)))
+    if (name === undefined || hasHandler(name) || (name !== 'metrics' && !(name in PROBE_ROUTES))) {
       return sendResponse(response, 404, 'this port serves only /metrics and health checks\n');
+    }
     if (!methodsOf(name).includes(response.req.method ?? '')) return sendNotAllowed(response, 'GET, HEAD');
     await (name === 'metrics' ? serveMetrics(exchange, null) : RAW_HANDLERS[name](exchange));
   });
@@ -102,10 +103,12 @@ async function dispatch(exchange: HttpExchange): Promise<void> {
   if (names.length === 0) return servePage(exchange);
   const name = names.find((each) => methodsOf(each).includes(method));
   if (name === undefined) return sendNotAllowed(response, names.flatMap(methodsOf).join(', '));
-  if (routeGroupOf(ROUTES[name]) === 'Administer' && headers[ADMIN_REQUEST_HEADER] === undefined)
+  if (routeGroupOf(ROUTES[name]) === 'Administer' && headers[ADMIN_REQUEST_HEADER] === undefined) {
     return sendHeaderMissing(response);
-  if (hasHandler(name))
+  }
+  if (hasHandler(name)) {
     return sendJson(response, 200, await callRoute(name, url.searchParams, adminRequestOf(exchange)));
+  }
   requirePermission(ROUTES[name], url.searchParams, exchange);
   await RAW_HANDLERS[name](exchange);
 }
@@ -138,11 +141,15 @@ function adminRequestOf({ response, admin, caller, bodies }: HttpExchange): Admi
 /** Serves what has no row: the files of the console, and the list of routes. */
 function servePage({ response, url: { path } }: HttpExchange): void {
   const { method } = response.req;
-  if (!CONSOLE_PATHS.includes(path))
+  if (!CONSOLE_PATHS.includes(path)) {
     sendResponse(response, 404, `unknown path ${path}; GET / lists all paths\n`);
-  else if (method !== 'GET' && method !== 'HEAD') sendNotAllowed(response, 'GET, HEAD');
-  else if (isConsoleRequest(response.req, path)) serveConsole(response, path);
-  else sendResponse(response, 200, routeIndex());
+  } else if (method !== 'GET' && method !== 'HEAD') {
+    sendNotAllowed(response, 'GET, HEAD');
+  } else if (isConsoleRequest(response.req, path)) {
+    serveConsole(response, path);
+  } else {
+    sendResponse(response, 200, routeIndex());
+  }
 }
 
 /**

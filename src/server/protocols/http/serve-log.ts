@@ -48,11 +48,12 @@ async function sendPage(
 ): Promise<void> {
   const { principal } = caller;
   const { memory } = bodies;
-  if (!memory.hasBudgetFor(principal))
+  if (!memory.hasBudgetFor(principal)) {
     throw new QuorateError(
       'OVERLOADED',
       `buffered responses for ${principal} have reached the per-principal memory limit`,
     );
+  }
   const reservation = memory.open(principal, () => response.destroy());
   const beforePiece = async (bytes: number): Promise<void> => {
     memory.setUsage(reservation, 0, bytes + request.pieceBytes);

@@ -55,8 +55,9 @@ export class FrameReceiver {
     if (
       isBegun &&
       (!this.#decodeAndDeliver(source, frame, this.#lane.remainingUs(principal)) || frame.isDone)
-    )
+    ) {
       return;
+    }
     const run = (sliceUs: Micros): 'done' | 'more' => this.#decodeBacklogSlice(source, backlog, sliceUs);
     const backlog: FrameBacklog = { principal, frames: [frame], bytes: frame.bytes, run };
     this.#backlogs.set(source, backlog);

@@ -144,8 +144,9 @@ function findMissingFiles(catalog: ArchiveCatalog): readonly ArchiveCorruption[]
       range.snapshots.some(isNeededBy) &&
       snapshots.every((each) => !mayInclude(each, after) || mayInclude(each, range.last));
     const isReported = corruption.some((each) => each.name >= previous && each.name < name);
-    if (!ends.has(keyOf(after)) && !isReported && ranges.some(leadsHere))
+    if (!ends.has(keyOf(after)) && !isReported && ranges.some(leadsHere)) {
       missing.push(corruptFile(name, `follows a missing file that ends at index ${after.index}`));
+    }
     ends.add(keyOf(last));
     previous = name;
   }

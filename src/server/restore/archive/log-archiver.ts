@@ -131,9 +131,11 @@ export class LogArchiver {
       this.#needsNewFile = false;
       await (needsNewFile ? writer.closeFile() : writer.closeFileIfDue(begunAt));
       const page = this.#last === null ? null : await this.#fetchFromAnyNode(this.#last);
-      if (page === null) await this.#beginAfterSnapshot(writer, null);
-      else if (QuorateError.is(page)) await this.#onFailedRound(writer, page);
-      else {
+      if (page === null) {
+        await this.#beginAfterSnapshot(writer, null);
+      } else if (QuorateError.is(page)) {
+        await this.#onFailedRound(writer, page);
+      } else {
         await this.#store(writer, page);
         if (page.currentRevision === null) return 0;
       }
@@ -164,8 +166,9 @@ export class LogArchiver {
       errors.push(error);
       return null;
     };
-    if (this.#nodes.length === 0 || this.#failedRounds > 0)
+    if (this.#nodes.length === 0 || this.#failedRounds > 0) {
       this.#nodes = (await this.#options.findNodes(timeoutMs).catch(noteFailure)) ?? this.#nodes;
+    }
     for (const node of this.#nodes) {
       const page = await this.#fetchPage(node, last, timeoutMs).catch(noteFailure);
       if (page === null) continue;
@@ -180,13 +183,16 @@ export class LogArchiver {
 
   async #fetchPage(node: string, last: ArchivePosition, timeoutMs: Millis): Promise<LogPage> {
     const decoded = decodeLogPage(await this.#options.fetchPage(node, last.index, timeoutMs));
-    if (decoded.type !== 'page')
+    if (decoded.type !== 'page') {
       throw new QuorateError('UNAVAILABLE', `the page from ${node} is ${decoded.type}`);
+    }
     const { after } = decoded.page;
-    if (after.clusterId !== last.clusterId)
+    if (after.clusterId !== last.clusterId) {
       throw new QuorateError('WRONG_CLUSTER', `${node} belongs to cluster ${after.clusterId}`);
-    if (!isSamePosition(after, last))
+    }
+    if (!isSamePosition(after, last)) {
       throw new QuorateError('HISTORY_FORKED', `${node} diverges from the archive at index ${last.index}`);
+    }
     return { ...decoded.page, receivedAtMs: this.#options.timeOfDayMs() };
   }
 
@@ -225,8 +231,9 @@ export class LogArchiver {
     this.#nextSnapshotAt = this.#options.now() + this.#snapshotPauseMs;
     this.#snapshotPauseMs = exponentialBackoffMs(this.#snapshotPauseMs, 1, this.#options.maxSnapshotPauseMs);
     if (snapshot === null) return;
-    if (gap !== null && this.#last !== null)
+    if (gap !== null && this.#last !== null) {
       this.#options.report({ type: 'gap', reason: reasonOfGap(gap, this.#last, snapshot), snapshot });
+    }
     await writer.closeFile();
     this.#last = snapshotEndPosition(snapshot);
     this.#nodes = [];
@@ -261,10 +268,12 @@ function reasonOfGap(
   last: ArchivePosition,
   { clusterId }: SnapshotManifest,
 ): QuorateError {
-  if (clusterId !== last.clusterId)
+  if (clusterId !== last.clusterId) {
     return new QuorateError('WRONG_CLUSTER', `the cluster ID changed from ${last.clusterId} to ${clusterId}`);
-  if (error.code === 'COMPACTED')
+  }
+  if (error.code === 'COMPACTED') {
     return new QuorateError('COMPACTED', `the nodes have compacted their logs past index ${last.index}`);
+  }
   return new QuorateError(
     'HISTORY_FORKED',
     `the cluster's log no longer contains the archived entry at index ${last.index}`,

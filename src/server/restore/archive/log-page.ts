@@ -85,8 +85,9 @@ export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPa
     term: getUint53(view, 29),
     termId: view.getUint32(37),
   };
-  if (entries === null || (entries[0]?.index ?? after.index + 1) !== after.index + 1)
+  if (entries === null || (entries[0]?.index ?? after.index + 1) !== after.index + 1) {
     return { type: 'corrupt' };
+  }
   const currentRevision = view.getUint8(41) === 1 ? getUint53(view, 42) : null;
   const page = { after, entries, currentRevision, receivedAtMs: getUint53(view, 50) };
   return { type: 'page', page, bytes: end };

@@ -93,8 +93,9 @@ export class LogWriter {
 
   /** An append would create a deleted file again, without its earlier pages. */
   async #assertUnchanged({ name, bytes }: OpenFile): Promise<void> {
-    if ((await this.#dir.stamp(name))?.bytes !== bytes)
+    if ((await this.#dir.stamp(name))?.bytes !== bytes) {
       throw corruptFile(name, 'was deleted or modified by another process').error;
+    }
   }
 }
 

@@ -26,8 +26,9 @@ export class RestorabilityCheck {
     const first = logs.findLastIndex((name) => name < this.#snapshot);
     const names = [this.#snapshot, ...logs.slice(Math.max(0, first))];
     const stamps = new Map<string, string>();
-    for (const name of filterFilesByKind(names, 'snapshot', 'log'))
+    for (const name of filterFilesByKind(names, 'snapshot', 'log')) {
       stamps.set(name, JSON.stringify(await this.#dir.stamp(name)));
+    }
     const changed = new Set([...stamps.keys()].filter((name) => stamps.get(name) !== this.#stamps.get(name)));
     if (changed.size === 0 && names.join() === this.#names) return;
     await this.#checkFiles(names, changed, interrupt);
@@ -47,8 +48,9 @@ export class RestorabilityCheck {
     const beyond = catalog.logs.find(
       ({ name, last }) => name > this.#snapshot && last.clusterId === clusterId && last.index > index,
     );
-    if (beyond !== undefined)
+    if (beyond !== undefined) {
       throw corruptFile(beyond.name, 'follows a file that is missing or corrupt').error;
+    }
     if (changed.has(this.#snapshot)) {
       await using backup = await this.#dir.openSnapshot(this.#snapshot);
       await backup.check(() => interrupt?.throwIfAborted());

@@ -61,8 +61,9 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES, path) : null;
-    if (manifest === null || !hasValidBackupFields(manifest))
+    if (manifest === null || !hasValidBackupFields(manifest)) {
       throw corruptBackupError(path, `is corrupt: invalid manifest at byte ${HEADER_BYTES}`);
+    }
     assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
     return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
   } catch (error) {
@@ -136,8 +137,9 @@ export class BackupFile implements AsyncDisposable {
    */
   async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];
-    for await (const { what, offset } of this.#findCorruption(onIntactChunk))
+    for await (const { what, offset } of this.#findCorruption(onIntactChunk)) {
       found.push(`${what} (at byte ${offset})`);
+    }
     if (found.length > 0) throw corruptBackupError(this.path, `is corrupt: ${formatList(found)}`);
   }
 

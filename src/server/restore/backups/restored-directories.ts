@@ -93,8 +93,9 @@ function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): n
     stateAtMs === undefined ||
     revisionFromTimestamp(stateAtMs) < 0 ||
     revisionFromTimestamp(timeOfDayMs) > MAX_FIRST_REVISION
-  )
+  ) {
     return undefined;
+  }
   return Math.max(0, Math.floor(timeOfDayMs - stateAtMs));
 }
 
@@ -154,8 +155,9 @@ async function writeDirectories(
   for (const directory of directories) {
     if (!isInitial) await directory.saveAccess({ logId: logIdOf(directory.identity), term, revision, pages });
     const { baseIndex } = await directory.openLog(membership);
-    if (baseIndex !== last.index)
+    if (baseIndex !== last.index) {
       throw new Error(`the restored log has base index ${baseIndex}; expected ${last.index}`);
+    }
     await directory.saveMembership({ index: last.index, membership });
   }
   return start;

@@ -61,7 +61,7 @@ export async function replayDirectory(
   );
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
   // the log then, because the node would delete it at its next start (log-opening.ts).
-  if (await conflictsWithLog(last, engine))
+  if (await conflictsWithLog(last, engine)) {
     return {
       machine,
       snapshotIndex: last.index,
@@ -69,6 +69,7 @@ export async function replayDirectory(
       lastIndex: last.index,
       corruption,
     };
+  }
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
   const broken = await applyLog(
     engine,

@@ -77,11 +77,12 @@ export async function salvageState(
   interrupt: AbortSignal,
 ): Promise<SalvagedState> {
   const identity = await readIdentity(directory).catch(nullIfDataLoss);
-  if (identity !== null && identity.distrusted !== null)
+  if (identity !== null && identity.distrusted !== null) {
     throw new QuorateError(
       'CORRUPT',
       `the state of ${identity.nodeId} is inconsistent: ${identity.distrusted}`,
     );
+  }
   if (identity?.genesis === null && identity.replaces !== null) throw dataLossError(identity);
   const ignoredCorruption = (await directory.findLogCorruption()).map(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
@@ -147,24 +148,29 @@ async function salvageLog(
 ): Promise<{ readonly prefix: Prefix; readonly state: StateRecord | null; readonly losses: string[] }> {
   const engine = await directory.openCorruptLog();
   const found = await readState(engine);
-  if (found.kind === 'unsupported')
+  if (found.kind === 'unsupported') {
     throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
+  }
   const state = found.kind === 'valid' ? found.state : null;
   if (
     state !== null &&
     identity !== null &&
     Buffer.compare(state.origin, chainStart(identity.incarnation).hash) !== 0
-  )
+  ) {
     return { prefix: snapshot, state: null, losses: ['the log belongs to another directory'] };
+  }
 
   const file = await directory.files.read(WATERMARK_FILE);
   const watermark = file === null ? null : decodeWatermarkFile(file).newest;
   const losses: string[] = [];
-  if (watermark === null)
+  if (watermark === null) {
     losses.push('the watermark file is missing or corrupt, so the end of the log is unknown');
-  else if ((state?.writes ?? 0) < watermark.writes) losses.push('the end of the log is missing');
-  if ((await directory.findLogCorruption()).some((corruption) => corruption.file.endsWith('.log')))
+  } else if ((state?.writes ?? 0) < watermark.writes) {
+    losses.push('the end of the log is missing');
+  }
+  if ((await directory.findLogCorruption()).some((corruption) => corruption.file.endsWith('.log'))) {
     losses.push('the write-ahead log, which holds the newest writes, may be incomplete');
+  }
 
   // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
   const isSuperseded = await conflictsWithLog(snapshot.last, engine);
@@ -172,10 +178,11 @@ async function salvageLog(
   const endIndex = isSuperseded
     ? (state?.commitHint ?? 0)
     : Math.max(state?.end.index ?? 0, watermark?.end.index ?? 0);
-  if (prefix.last.index < endIndex)
+  if (prefix.last.index < endIndex) {
     losses.push(
       `log entries ${prefix.last.index + 1} to ${endIndex}, and any later ones, cannot be recovered; each may hold many writes`,
     );
+  }
   return { prefix, state, losses };
 }
 
@@ -201,8 +208,9 @@ async function applyIntactEntries(
 async function describeEmptyResult(directory: OfflineDirectory, losses: readonly string[]): Promise<string> {
   const { path } = directory;
   const names = (await directory.list()) ?? [];
-  if (losses.length === 0 && findClusterEvidence(names) === undefined)
+  if (losses.length === 0 && findClusterEvidence(names) === undefined) {
     throw new QuorateError('DATA_DIR_UNUSABLE', `${path} has no data: its node has not joined a cluster yet`);
+  }
   const older = filterLostDirectories(names).at(-1);
   const alternative =
     older === undefined ? '' : `; quorate snapshot save --data can read the older data in ${path}/${older}`;

@@ -24,14 +24,17 @@ export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<Sn
   for (const id of [...ids].toSorted()) {
     const record = await place.files.read(snapshotManifestPath(id));
     const manifest = record === null ? null : decodeManifest(record, SNAPSHOT_CHUNK_BYTES);
-    if (manifest !== null) yield { id, manifest, corruption: await findSnapshotCorruption(place, manifest) };
+    if (manifest !== null) {
+      yield { id, manifest, corruption: await findSnapshotCorruption(place, manifest) };
+    }
     // A missing manifest is not corrupt: the snapshot is unfinished, and the next start deletes or resumes it.
-    else
+    else {
       yield {
         id,
         manifest,
         corruption: record === null ? [] : [`${snapshotManifestPath(id)} failed verification`],
       };
+    }
   }
 }
 

@@ -31,8 +31,9 @@ export async function applyNewerStoredRules(
     return [`the data does not include the current access rules; loading them from ${ACCESS_FILE}`];
   }
   if (isComplete) return [];
-  if (file === null)
+  if (file === null) {
     return [`${ACCESS_FILE} not found: if the missing writes changed access rules, reapply those changes`];
+  }
   const hint =
     'to continue without the current rules, block untrusted clients, delete that file and rerun the command. Then check the rules with quorate access';
   const message = `${path.join(dir, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;

@@ -114,8 +114,9 @@ function blockerOf(
   const recoveredCluster = running.find(({ recoveryOrigin }) =>
     recoveryOrigin?.originalClusters.some((id) => id === clusterId),
   );
-  if (recoveredCluster !== undefined)
+  if (recoveredCluster !== undefined) {
     return `${recoveredCluster.id} is running in recovered cluster ${recoveredCluster.clusterId}`;
+  }
   // A node that still opens its directory knows no cluster yet.
   const names = running.flatMap((each) => ((each.clusterId ?? clusterId) === clusterId ? each.id : []));
   const lists = survivors[0]?.state.log.voterLists.at(-1)?.map(namesOfMembers);

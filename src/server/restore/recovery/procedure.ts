@@ -126,8 +126,9 @@ class Recovery {
     const responses = found.filter(({ id }) => !without.includes(id));
     if (known.length === 0) {
       requireKnownNames(without, found);
-      if (responses.length === 0)
+      if (responses.length === 0) {
         throw new QuorateError('UNAVAILABLE', `no survivor is reachable (tried ${tried.join(', ')})`);
+      }
     }
     const unresponsive = known.filter(
       ({ id, client }) => !responses.some((each) => each.id === id || each.client === client),
@@ -154,19 +155,24 @@ class Recovery {
     staleLeaderDeadline: Millis,
   ): Promise<RecoveryResult | null> {
     const { clusterId, recoveryOrigin, responses, blocker, hasMajority } = assessment;
-    if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
+    if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin)) {
       return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
+    }
     const unresponsive = this.#participants.find(
       ({ client }) => !responses.some((each) => each.client === client),
     );
-    if (unresponsive !== undefined)
+    if (unresponsive !== undefined) {
       return await this.#wait(`waiting for ${unresponsive.id}, which stopped responding`);
-    for (const { id, state } of responses)
+    }
+    for (const { id, state } of responses) {
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
-    if (blocker !== null && !hasMajority && this.#deps.now() < staleLeaderDeadline)
+    }
+    if (blocker !== null && !hasMajority && this.#deps.now() < staleLeaderDeadline) {
       return await this.#wait(`checking whether the cluster is still available: ${blocker}`);
-    if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
+    }
+    if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment))) {
       return await this.#decide(assessment);
+    }
     this.#searchState = 'due';
     return null;
   }
@@ -191,8 +197,9 @@ class Recovery {
     if (
       this.#bootstrapping !== null &&
       recoveryOrigin.originalClusters.includes(this.#bootstrapping.originalCluster)
-    )
+    ) {
       return true;
+    }
     const names = survivors[0]?.state.log.names ?? [];
     return hasMajority && names.every((name) => recoveryOrigin.survivors.includes(name));
   }
@@ -203,10 +210,11 @@ class Recovery {
     recoveryOrigin: RecoveryOrigin,
   ): Promise<RecoveryResult | null> {
     const leading = survivors.find(({ id, state }) => state.kind === 'running' && state.leader === id)?.state;
-    if (leading?.kind !== 'running')
+    if (leading?.kind !== 'running') {
       return await this.#wait('waiting until the recovered cluster has a leader');
+    }
     const members = leading.log.names.toSorted();
-    if (leading.isSettled || this.#options.isDryRun)
+    if (leading.isSettled || this.#options.isDryRun) {
       return {
         kind: 'recovered',
         clusterId,
@@ -214,6 +222,7 @@ class Recovery {
         members,
         lossEstimate: this.#bootstrapping?.lossEstimate ?? null,
       };
+    }
     const lost = missing.find((name) => this.#options.without.includes(name));
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
     const unresponsive = missing.length === 0 ? '' : `. No response from ${missing.join(', ')}`;
@@ -324,11 +333,12 @@ function requireRecoverable(assessment: RecoveryAssessment, { without }: Recover
   if (blocker !== null) throw recoveryNotNeededError(blocker);
   if (chosen === null) throw noDataError(assessment);
   const name = missingInitialMembers.find((each) => !without.includes(each));
-  if (name !== undefined)
+  if (name !== undefined) {
     throw rejection(
       `an earlier attempt chose ${name}, which may have bootstrapped a recovered cluster and is unreachable or has no data`,
       `start ${name} and rerun the command. If it is permanently lost, keep it shut down and add --without ${name} --accept-loss`,
     );
+  }
   return chosen;
 }
 
@@ -347,8 +357,9 @@ function requireKnownNames(without: readonly string[], found: readonly NodeRespo
   const isFormer = found.some(({ recoveryOrigin }) =>
     recoveryOrigin?.formerPeers.some(({ id }) => id === unknown),
   );
-  if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
+  if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state)) {
     throw invalidArgumentError(`unknown member "${unknown}" in --without`);
+  }
 }
 
 function requireOtherHalfOff({ otherHalf }: RecoveryAssessment, { without }: RecoveryOptions): void {
@@ -364,12 +375,13 @@ function noDataError({ recoveryOrigin, clusterId, missing }: RecoveryAssessment)
   const data = recoveryOrigin === null ? 'usable data' : `the data of the recovered cluster ${clusterId}`;
   const message = `no reachable node has ${data}`;
   const names = missing.join(', ');
-  if (missing.length > 0)
+  if (missing.length > 0) {
     return rejection(
       `${message}, but ${names} could not be asked and may have the only copy`,
       `do not delete or replace any data. Rerun the command with ${names} running, listed in --endpoints and not in --without. ` +
         'For a node that cannot start, see docs/operate/disaster-recovery.md#save-the-data-of-a-stopped-node',
     );
+  }
   const dir = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
   return rejection(
     message,

@@ -78,9 +78,11 @@ export class Survivor {
   /** Continues after the start of a retired node. */
   async resume(directory: NodeDirectory): Promise<void> {
     const { retired, genesis } = directory.identity;
-    if (retired?.kind === 'superseded')
+    if (retired?.kind === 'superseded') {
       await directory.yieldToRecoveredCluster(retired.recoveredCluster, retired.roster);
-    else if (genesis !== null) await this.#readRetiredLog(directory, genesis);
+    } else if (genesis !== null) {
+      await this.#readRetiredLog(directory, genesis);
+    }
   }
 
   close(): void {
@@ -110,8 +112,9 @@ export class Survivor {
     const directory = this.#node.directory();
     if (directory === null) throw new QuorateError('UNAVAILABLE', `${id} is restarting`);
     const { genesis, retired, incarnation } = directory.identity;
-    if (genesis?.clusterId !== request.clusterId)
+    if (genesis?.clusterId !== request.clusterId) {
       throw new QuorateError('CONFLICT', `${id} does not belong to cluster ${request.clusterId}`);
+    }
     if (request.step !== 'choose') requireNoBlocker(id, poll);
     if (request.step === 'retire') {
       if (retired === null) await this.#retire(directory, genesis, request.clients, timeOfDayMs());
@@ -119,8 +122,9 @@ export class Survivor {
     }
     if (retired?.kind !== 'survivor') throw new QuorateError('CONFLICT', `${id} is not retired`);
     const chosen = retired.initialMember?.id ?? null;
-    if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation)))
+    if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation))) {
       throw new QuorateError('CONFLICT', `${id} has recorded a different initial member`);
+    }
     if (request.step === 'bootstrap') return await this.#bootstrap(directory, genesis, request, timeOfDayMs);
     const initialMember = {
       id: asMemberId(request.initialMember.id),
@@ -136,8 +140,9 @@ export class Survivor {
     timeOfDayMs: number,
   ): Promise<void> {
     const state = this.#stateOf(directory.identity, timeOfDayMs);
-    if (state.kind !== 'running' || state.leader !== null)
+    if (state.kind !== 'running' || state.leader !== null) {
       throw new QuorateError('CONFLICT', `${this.#node.settings().id} has a leader, or its log is not open`);
+    }
     const { completeUntilMs, leaderLostAtMs, outageMs } = state.log;
     const record: SurvivorRecord = {
       kind: 'survivor',
@@ -236,8 +241,9 @@ export class Survivor {
       const log = { ...this.#retiredLog, revision: 0, isTrusted, completeUntilMs, leaderLostAtMs, outageMs };
       return { kind: 'retired', log, initialMember: initialMember?.id ?? null };
     }
-    if (forked !== null)
+    if (forked !== null) {
       return { kind: 'unusable', reason: `its history has forked at index ${forked.index}` };
+    }
     const runtime = this.#node.running();
     if (runtime === null) return { kind: 'busy', reason: this.#node.status().waitingFor };
     return this.#runningState(runtime, { isTrusted }, timeOfDayMs);

@@ -108,7 +108,9 @@ export class FailoverRecorder {
     } else if (served.term === seen.term) {
       if (view.isLeader && outageBetween(served, seen) > TOLERANCE_MS) return false;
       if (seen.clusterTimeMs <= served.clusterTimeMs) return true;
-    } else if (this.#lostAt !== null || outageBetween(served, seen) > TOLERANCE_MS) return false;
+    } else if (this.#lostAt !== null || outageBetween(served, seen) > TOLERANCE_MS) {
+      return false;
+    }
     this.#served = seen;
     this.#lostAt = null;
     return true;
@@ -147,8 +149,9 @@ export class FailoverRecorder {
         : describeOutage({ served, lostAt: this.#lostAt, elected: first, servedAt: seen.at });
     this.#served = seen;
     this.#lostAt = null;
-    if (details === null || details.term < details.fromTerm || this.#unstored.length === MAX_UNSTORED)
+    if (details === null || details.term < details.fromTerm || this.#unstored.length === MAX_UNSTORED) {
       return 0;
+    }
     const toleranceMs = isLeader ? null : TOLERANCE_MS + CLOCK_DRIFT * (seen.at - (served ?? seen).at);
     this.#unstored.push({ atMs: wallNow() - (details.servedMs ?? 0), details, toleranceMs, attempts: 0 });
     return isLeader ? 0 : RETRY_MS;
@@ -159,8 +162,9 @@ export class FailoverRecorder {
     const { atMs, details } = outage;
     const records = this.#node.runtime()?.machine.eventLog.failover.map(parseEventDetails) ?? [];
     try {
-      if (isMissingFrom(records, outage))
+      if (isMissingFrom(records, outage)) {
         await writeToEventLog(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
+      }
     } catch (error) {
       outage.attempts += 1;
       if (outage.attempts < MAX_ATTEMPTS) return RETRY_MS;

@@ -51,15 +51,17 @@ export class LeaderChangeLog {
     this.#beganAt ??= now;
     if (view.leader === null) return this.#logMissingLeader(view, log, now);
     if (this.#lastLeader?.term === term) {
-      if (this.#lostAt !== null)
+      if (this.#lostAt !== null) {
         log.info({ event: 'leader-regained', ...this.#lastLeader }, 'regained contact with the leader');
+      }
       this.#lostAt = null;
       return;
     }
     const leader = nodeNameOf(view.leader);
     const leaderlessMs = this.#lostAt === null ? 0 : Math.round(now - this.#lostAt);
-    if (this.#lastLeader !== null)
+    if (this.#lastLeader !== null) {
       log.info({ event: 'leader', leader, term, leaderlessMs }, `${leader} is the leader`);
+    }
     this.#changes = [{ change: { leader, term, leaderlessMs }, at: now }, ...this.#changes].slice(
       0,
       MAX_CHANGES,
@@ -76,8 +78,9 @@ export class LeaderChangeLog {
     if (this.#lostAt !== null && (!this.#isTransfer || isHandingOver)) return;
     this.#lostAt ??= now;
     this.#isTransfer = isHandingOver;
-    if (isHandingOver)
+    if (isHandingOver) {
       return log.info({ event: 'leader-transfer', ...last }, 'the leader is transferring leadership');
+    }
     const isOwn = last.leader === nodeNameOf(self);
     log.warn(
       { event: 'leader-lost', ...last },

@@ -88,8 +88,9 @@ export class RecentEvents {
     this.#sampled = { at: now, overloads, corruptions };
     incidents.recordSecond('slow-commit', now, { lastedMs: raft.commitWaitMs(now) ?? 0 });
     const leader = loop.view.reachableLeader;
-    if (leader !== null && raft.timeoutMultiplier(now) === MAX_TIMEOUT_MULTIPLIER)
+    if (leader !== null && raft.timeoutMultiplier(now) === MAX_TIMEOUT_MULTIPLIER) {
       incidents.recordSecond('late-heartbeats', now, { peer: nodeNameOf(leader) });
+    }
   }
 
   since(sinceMs: Millis): EventsResponse {

@@ -55,8 +55,9 @@ export class PeerMetrics {
     const { result, sentAt } = received.message;
     if (!result.accepted || sentAt > now) return;
     this.#countersOf(name).roundTrips.observe(now - sentAt);
-    if (sentAt >= (this.#processes.get(name)?.settledAt ?? Infinity))
+    if (sentAt >= (this.#processes.get(name)?.settledAt ?? Infinity)) {
       this.#incidents.recordSecond('slow-round-trip', now, { peer: name, lastedMs: now - sentAt });
+    }
   }
 
   trafficOf(links: readonly Link[]): readonly PeerTraffic[] {

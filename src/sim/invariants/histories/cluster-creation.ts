@@ -54,13 +54,14 @@ export class ClusterCreation implements Invariant {
 
   #checkCluster(cluster: string, node: MemberId | null, nowMs: number): void {
     if (this.#clusters.has(cluster)) return;
-    if (!this.#facts.isInitRunning())
+    if (!this.#facts.isInitRunning()) {
       throw new InvariantViolation(
         this.name,
         node,
         nowMs,
         `cluster ${cluster} has begun, but no init is running`,
       );
+    }
     const [member, other] = [...this.#members].find(([each]) => !this.#facts.isLost(each)) ?? [];
     if (member !== undefined) {
       const detail = `init has bootstrapped cluster ${cluster}, although ${member} belongs to cluster ${other}`;

@@ -75,8 +75,9 @@ export class CommittedEntriesPreserved implements Invariant {
     } else if (observation.type === 'started') {
       // A new process knows only the commit index that is on its disk.
       const { commitHint, base } = observation.recovered;
-      if (node.hasEnded && node.lastCommitted !== null)
+      if (node.hasEnded && node.lastCommitted !== null) {
         node.lastCommitted = ancestorAt(node.lastCommitted, Math.max(commitHint, base.index));
+      }
       node.hasEnded = false;
       node.applied = null;
     } else if (observation.type === 'restored' && node.cluster !== null) {

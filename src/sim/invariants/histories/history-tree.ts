@@ -53,7 +53,7 @@ export class HistoryTree {
    */
   findSnapshotPoint(cluster: string, { index, term }: LogPosition, mark: string): HistoryPoint | null {
     const points = this.#points.get(cluster);
-    if (points === undefined)
+    if (points === undefined) {
       return this.#add({
         cluster,
         index,
@@ -64,6 +64,7 @@ export class HistoryTree {
         children: [],
         branch: { from: null },
       });
+    }
     const all = (points.get(index) ?? []).filter((point) => point.term === term);
     const [only, other] = all.length > 1 ? all.filter((point) => point.mark === mark) : all;
     return other === undefined ? (only ?? null) : null;
@@ -79,8 +80,9 @@ export class HistoryTree {
 
 /** Whether the history up to `later` includes `earlier`. */
 function descendsFrom(later: HistoryPoint, earlier: HistoryPoint): boolean {
-  for (let point: HistoryPoint | null = later; point !== null; point = point.branch.from)
+  for (let point: HistoryPoint | null = later; point !== null; point = point.branch.from) {
     if (point.branch === earlier.branch) return earlier.index <= point.index;
+  }
   return false;
 }
 

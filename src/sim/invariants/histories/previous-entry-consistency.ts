@@ -37,8 +37,9 @@ export class PreviousEntryConsistency implements Invariant {
   }
 
   #onSent(by: MemberId, message: Message): void {
-    if ((message.type !== 'append' && message.type !== 'pullResponse') || message.entries.length === 0)
+    if ((message.type !== 'append' && message.type !== 'pullResponse') || message.entries.length === 0) {
       return;
+    }
     const { own } = this.#logs.of(by);
     const { offered } = this.#logs.of(message.to);
     const previous = own.get(message.prevLog.index);

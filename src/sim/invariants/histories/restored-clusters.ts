@@ -41,18 +41,20 @@ export class RestoreInvariants {
   }
 
   onRestore(firstRevision: Revision): void {
-    if (firstRevision <= this.#revision)
+    if (firstRevision <= this.#revision) {
       this.#fail(
         REVISIONS_INCREASE_AFTER_RESTORE,
         `it begins at ${firstRevision}, and ${this.#revision} was issued before`,
       );
+    }
     this.onRevision(firstRevision);
   }
 
   onLeaseGranted(lease: bigint, cluster: string): void {
     const first = this.#leases.get(lease) ?? cluster;
-    if (first !== cluster)
+    if (first !== cluster) {
       this.#fail(NEW_LEASE_IDS, `cluster ${cluster} grants lease ${lease}, as ${first} did`);
+    }
     this.#leases.set(lease, cluster);
   }
 
@@ -68,18 +70,21 @@ export class RestoreInvariants {
   /** Reports that a lease from the backup has ended. `dueMs` is the earliest time at which it may end. */
   onLeaseEnded(lease: bigint, dueMs: number): void {
     const earlyMs = dueMs - this.#now();
-    if (earlyMs > 0 && !this.#revoked.has(lease))
+    if (earlyMs > 0 && !this.#revoked.has(lease)) {
       this.#fail(NO_EARLY_EXPIRY, `lease ${lease} expired ${earlyMs.toFixed(1)} ms early`);
+    }
   }
 
   /** Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began to run. */
   onExpiringKeyRead(saved: KvRecord, found: KvRecord | null, sinceMs: number): void {
     const key = Buffer.from(saved.key).toString();
     const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();
-    if (found === null && earlyMs > 0)
+    if (found === null && earlyMs > 0) {
       this.#fail(KEY_TTLS_PRESERVED, `${key} expired ${earlyMs.toFixed(1)} ms early`);
-    if (found !== null && found.deadlineMs !== saved.deadlineMs)
+    }
+    if (found !== null && found.deadlineMs !== saved.deadlineMs) {
       this.#fail(KEY_TTLS_PRESERVED, `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`);
+    }
   }
 
   #fail(invariant: string, detail: string): never {

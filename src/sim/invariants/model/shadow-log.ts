@@ -33,8 +33,9 @@ export class ShadowLog {
     }
     for (const entry of write.append) {
       const expected = this.lastIndex + 1;
-      if (entry.index !== expected)
+      if (entry.index !== expected) {
         return `write #${write.seq} puts ${entry.index} where ${expected} belongs`;
+      }
       this.#terms.push(entry.term);
     }
     return null;

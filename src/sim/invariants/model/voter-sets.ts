@@ -37,8 +37,9 @@ export class VoterSets {
   }
 
   recordWrite({ append }: LogWrite): void {
-    for (const entry of append)
+    for (const entry of append) {
       if (entry.kind === 'membership') this.#changes.set(`${entry.index}@${entry.term}`, entry);
+    }
   }
 
   /**

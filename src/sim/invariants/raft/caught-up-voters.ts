@@ -65,9 +65,11 @@ export class CaughtUpVoters implements Invariant {
     known.awakeMs += Math.min(nowMs - known.turnedAtMs, GAP_MS);
     known.turnedAtMs = nowMs;
     known.status = status;
-    if (status.role !== 'leader') samples.length = 0;
-    else if ((samples.at(-1)?.atMs ?? -Infinity) + SAMPLE_MS <= known.awakeMs)
+    if (status.role !== 'leader') {
+      samples.length = 0;
+    } else if ((samples.at(-1)?.atMs ?? -Infinity) + SAMPLE_MS <= known.awakeMs) {
       samples.push({ atMs: known.awakeMs, committed: status.commitIndex });
+    }
     while ((samples[1]?.atMs ?? Infinity) <= known.awakeMs - LAG_MS) samples.shift();
   }
 

@@ -45,8 +45,9 @@ export class MonotonicState implements Invariant {
     } else if (observation.type === 'started') {
       const { hardState, commitHint } = observation.recovered;
       const broken = hardStateRegression(this.#shadows.of(node).durableBefore, hardState);
-      if (broken !== null)
+      if (broken !== null) {
         throw new InvariantViolation(this.name, node, nowMs, `across its restart, ${broken}`);
+      }
       const reached = this.#reached.of(node);
       reached.term = hardState.term;
       reached.votedFor = hardState.votedFor;

@@ -17,8 +17,9 @@ export class ClaimedRegistrations implements Invariant {
     if (entry.kind !== 'membership' || entry.index <= (this.#last?.index ?? 0)) return;
     const problem = this.#last === null ? null : findProblem(this.#last.membership, entry.membership);
     this.#last = entry;
-    if (problem !== null)
+    if (problem !== null) {
       throw new InvariantViolation(this.name, node, nowMs, `entry ${entry.index} ${problem}`);
+    }
   }
 }
 
@@ -26,21 +27,24 @@ function findProblem(before: Membership, after: Membership): string | null {
   const { registrations = [], roster = [], invited = [] } = after;
   for (const { number, name } of before.registrations ?? []) {
     const remains = name !== null && namesOf(after).includes(name);
-    if (remains && registrations.find((each) => each.number === number)?.name !== name)
+    if (remains && registrations.find((each) => each.number === number)?.name !== name) {
       return `takes ${number} from ${name}`;
+    }
   }
   for (const { number, name, peerUrls, isReplica } of registrations) {
     if (name === null) continue;
-    if (![...namesOf(after), ...invited].includes(name))
+    if (![...namesOf(after), ...invited].includes(name)) {
       return `keeps ${number} for ${name}, which is no member`;
+    }
     if (isReplica && after.voters.map(nodeNameOf).includes(name)) return `lets the replica ${name} vote`;
     const formerName = before.registrations?.find((each) => each.number === number)?.name;
     if (formerName === undefined || formerName === name) continue;
     const hasAddress = roster.some(
       ({ id, address }) => nodeNameOf(id) === name && peerUrls.includes(`http://${address}`),
     );
-    if (formerName !== null || namesOf(before).includes(name) || !hasAddress)
+    if (formerName !== null || namesOf(before).includes(name) || !hasAddress) {
       return `gives ${number} to ${name}`;
+    }
   }
   return null;
 }

@@ -22,10 +22,12 @@ export class DigestConsistency implements Invariant {
   readonly #digests = new Map<number, ReportedDigest>();
 
   observe(observation: Observation, nowMs: number): void {
-    if (observation.type === 'applied')
+    if (observation.type === 'applied') {
       this.#checkDigest(observation.node, observation.entry.index, observation.digest, nowMs);
-    if (observation.type === 'restored')
+    }
+    if (observation.type === 'restored') {
       this.#checkDigest(observation.node, observation.last.index, observation.digest, nowMs);
+    }
   }
 
   #checkDigest(node: MemberId, index: number, digest: string | null, nowMs: number): void {

@@ -70,8 +70,9 @@ export class LockChecker {
    * been granted before the request was sent.
    */
   onTokenAccepted(token: Revision, before: ObservedLockState): void {
-    if (token < before.token)
+    if (token < before.token) {
       this.#fail(STALE_TOKEN_REJECTED, `token ${token} was accepted after token ${before.token} was granted`);
+    }
   }
 
   onRejected(): void {
@@ -96,10 +97,12 @@ export class LockChecker {
   }
 
   checkCounter(count: number, before: ObservedLockState): void {
-    if (count < before.done)
+    if (count < before.done) {
       this.#fail(NO_LOST_UPDATE, `${before.done} updates were acknowledged, but the counter is ${count}`);
-    if (count > this.#begun)
+    }
+    if (count > this.#begun) {
       this.#fail(NO_LOST_UPDATE, `${this.#begun} updates were sent, but the counter is ${count}`);
+    }
   }
 
   /**

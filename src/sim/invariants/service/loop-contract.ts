@@ -64,24 +64,28 @@ export class LoopContract {
   }
 
   responded(connection: ConnectionId, response: ApiResponse): void {
-    if (response.type !== 'writeResponse' && response.type !== 'readResponse' && response.type !== 'failed')
+    if (response.type !== 'writeResponse' && response.type !== 'readResponse' && response.type !== 'failed') {
       return;
+    }
     // A failure with the id 0 ends the whole connection.
-    if (response.id === 0) this.disconnected(connection);
-    else if (this.#open.get(connection)?.delete(response.id) === false)
+    if (response.id === 0) {
+      this.disconnected(connection);
+    } else if (this.#open.get(connection)?.delete(response.id) === false) {
       this.#parts.violated(
         RESPONDS_ONCE,
         `it sends ${response.type} for request ${response.id} of connection ${connection}, which is not open`,
       );
+    }
   }
 
   turned(): void {
     const nowMs = this.#parts.now();
-    if (this.#lastTurnMs >= this.#stopByMs && nowMs > this.#lastTurnMs)
+    if (this.#lastTurnMs >= this.#stopByMs && nowMs > this.#lastTurnMs) {
       this.#parts.violated(
         STOP_ENDS,
         `its loop still runs ${nowMs - this.#stopByMs + STOP_MS} ms after the signal`,
       );
+    }
     this.#lastTurnMs = nowMs;
     if (nowMs > this.#nextDeadlineMs) this.#checkDeadlines(nowMs);
   }
@@ -90,11 +94,12 @@ export class LoopContract {
     this.#nextDeadlineMs = Infinity;
     for (const [connection, open] of this.#open) {
       for (const [id, deadlineMs] of open) {
-        if (nowMs > deadlineMs)
+        if (nowMs > deadlineMs) {
           this.#parts.violated(
             RESPONDS_IN_TIME,
             `request ${id} of connection ${connection} is ${nowMs - deadlineMs} ms overdue`,
           );
+        }
         this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
       }
     }

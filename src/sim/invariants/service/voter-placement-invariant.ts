@@ -36,8 +36,9 @@ export class VoterPlacementInvariant implements Invariant {
     if (entry.kind !== 'membership' || entry.index <= (this.#last?.index ?? 0)) return;
     const problem = this.#last === null ? null : this.#findProblem(this.#last.membership, entry.membership);
     this.#last = entry;
-    if (problem !== null)
+    if (problem !== null) {
       throw new InvariantViolation(this.name, node, nowMs, `entry ${entry.index} ${problem}`);
+    }
   }
 
   #findProblem(before: Membership, after: Membership): string | null {

@@ -61,8 +61,9 @@ export function checkWatches(
   const made = replayRevisions(log, stateLimits);
   for (const history of histories) {
     const mismatch = findWatchMismatch(history, made, dueMs);
-    if (mismatch !== null)
+    if (mismatch !== null) {
       throw new InvariantViolation(INVARIANT, null, nowMs, `${history.watcher} ${mismatch}`);
+    }
   }
 }
 
@@ -83,13 +84,15 @@ export function findWatchMismatch(
       next = due.findIndex(({ revision }) => revision >= sight.revision);
       if (next < 0) next = due.length;
     } else if (sight.type === 'through') {
-      if (expected !== undefined && expected.revision <= sight.revision)
+      if (expected !== undefined && expected.revision <= sight.revision) {
         return `was notified of progress up to ${sight.revision} before it received ${expected.revision}`;
+      }
     } else if (expected?.revision !== sight.revision) {
       return `received ${sight.revision} (${sight.events}), but expected ${expected?.revision ?? 'nothing'}`;
     } else {
-      if (expected.events !== sight.events)
+      if (expected.events !== sight.events) {
         return `received ${sight.events} for ${sight.revision}, but expected ${expected.events}`;
+      }
       next += 1;
     }
   }
@@ -195,8 +198,9 @@ function diffStates(
 ): readonly WireWatchEvent[] {
   const events: WireWatchEvent[] = [];
   for (const [text, record] of after) {
-    if (record.modRevision === revision)
+    if (record.modRevision === revision) {
       events.push({ type: 'put', record, previous: before.get(text) ?? null });
+    }
   }
   for (const [text, previous] of before) {
     if (!after.has(text)) events.push({ type: 'delete', key: previous.key, revision, previous });

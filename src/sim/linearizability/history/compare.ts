@@ -122,8 +122,9 @@ export function readMatches(
   }
   if (received.type !== 'historical') return false;
   const { read: inner } = query;
-  if (inner.type === 'get')
+  if (inner.type === 'get') {
     return received.resume === null && responsesMatch(read(records, inner), received.result);
+  }
   // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page starts, or
   // all records if `resume` is null. The page may be empty.
   const last = received.resume === null ? null : bytesToText(received.resume);

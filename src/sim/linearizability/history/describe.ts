@@ -52,10 +52,12 @@ export function describeWrite(operation: Operation): string {
 
 export function describeResponse(response: OperationResponse): string {
   const revision = revisionText(response.revision);
-  if (response.type === 'put')
+  if (response.type === 'put') {
     return response.previous === null ? revision : `${revision}, before ${recordText(response.previous)}`;
-  if (response.type === 'delete')
+  }
+  if (response.type === 'delete') {
     return `${response.deleted} deleted, ${revision}${recordsText(response.previous)}`;
+  }
   if (response.type === 'failure') return `${failureText(response.failure)}, ${revision}`;
   if (response.type === 'txn') {
     return `${response.succeeded ? 'did' : 'did otherwise'} (${response.results.map(stepText).join('; ')}), ${revision}`;

@@ -26,8 +26,9 @@ export function validateHistory(history: History): void {
 
 function checkInterval(operation: ClientOperation): void {
   const { callMs, returnMs, outcome } = operation;
-  if (!Number.isFinite(callMs))
+  if (!Number.isFinite(callMs)) {
     throw new MalformedHistory(`${describeCall(operation)} was called at ${callMs}`);
+  }
   if (outcome.type === 'unknown') {
     if (returnMs === Infinity) return;
     throw new MalformedHistory(

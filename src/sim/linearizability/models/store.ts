@@ -86,8 +86,9 @@ function stepCompleted(state: ModelState, call: ClientOperation): ModelState | n
   if (call.outcome.type !== 'ok') return null;
   if (call.type === 'write') return stepWrite(state, call.operation, call.outcome.output);
   const { revision, result } = call.outcome.output;
-  if (call.query.type === 'txn')
+  if (call.query.type === 'txn') {
     return findMatchingState(state, call.query, result, revision === NOT_RECORDED ? UNKNOWN : revision);
+  }
   const guesses = new GuessingOracle(null);
   return readMatches(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
 }

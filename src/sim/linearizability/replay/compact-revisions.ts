@@ -39,8 +39,9 @@ function findCompactionMismatch(
   if (
     query.type !== 'historical' ||
     query.revision >= Math.min(revision, compactRevisions.minimumAt(revision))
-  )
+  ) {
     return null;
+  }
   return `all below revision ${compactRevisions.minimumAt(revision)} was compacted by then`;
 }
 

@@ -55,8 +55,9 @@ function reassignToDuplicate(
     owner === null ||
     !sameOperation(operation, twin.operation) ||
     !responsesMatch(change.response, twin.response)
-  )
+  ) {
     return;
+  }
   const writes = history.filter(
     (each) =>
       each.type === 'write' &&

@@ -97,9 +97,11 @@ export function replayLog(
         ({ state } = done);
         if (!done.isExecuted) continue;
         const { operation } = request;
-        if (isRecorded(operation))
+        if (isRecorded(operation)) {
           slots.push(toReplayedRequest({ index, ordinal, operation, response: done.response }, before));
-        else leaseEnds.push(...leaseEndsBy(operation, done.response));
+        } else {
+          leaseEnds.push(...leaseEndsBy(operation, done.response));
+        }
       }
     }
   }
@@ -124,8 +126,9 @@ function toReplayedRequest(
 
 /** Returns the end of a lease, if the request ended one and deleted keys with it. */
 function leaseEndsBy(operation: Operation, response: OperationResponse): readonly LeaseTermination[] {
-  if ((response.type !== 'leaseRevoke' && response.type !== 'leaseExpire') || response.deleted === 0)
+  if ((response.type !== 'leaseRevoke' && response.type !== 'leaseExpire') || response.deleted === 0) {
     return [];
+  }
   const { deleted, revision } = response;
   const leases =
     operation.type === 'leaseRevoke'

@@ -104,19 +104,21 @@ export class ArchiveAudit {
     for (const { first, snapshots, logs } of ranges) {
       // Without the later snapshots, the log is known to reach only its last mark.
       const reached = logs.flatMap(({ marks }) => marks).at(-1)?.revision ?? first.revision;
-      for (const { name, revision } of snapshots.slice(1, 3).filter((each) => each.revision <= reached))
+      for (const { name, revision } of snapshots.slice(1, 3).filter((each) => each.revision <= reached)) {
         this.#compare(
           revision,
           await this.#restore(dir, revision, first.name),
           await this.#restore(dir, revision, name),
         );
+      }
     }
     await this.#compareWithCommittedLog(this.#ofSingleHistory ?? dir);
     count('restores from a log archive', this.#restoreCount);
     count('gaps in a log archive', this.#job.gapCount);
     const lastIndex = Math.max(0, ...ranges.map(({ last }) => last.index));
-    if (hasRecovered && lastIndex < this.#committedAtStop)
+    if (hasRecovered && lastIndex < this.#committedAtStop) {
       throw this.#violation(IS_CURRENT, `it ends at index ${lastIndex}, before ${this.#committedAtStop}`);
+    }
   }
 
   #checkPage(page: LogPage, committedBefore: number): void {
@@ -124,13 +126,15 @@ export class ArchiveAudit {
     if (singleHistory.tolerance === 'over') return;
     const { committed } = singleHistory.archive;
     const wrong = page.entries.find(({ index, term }) => committed[index - 1]?.entry.term !== term);
-    if (wrong !== undefined)
+    if (wrong !== undefined) {
       world.kernel.fail(this.#violation(ONLY_COMMITTED, `a node sends entry ${wrong.index}@${wrong.term}`));
+    }
     const { index } = pageEndPosition(page);
-    if (page.currentRevision !== null && index < committedBefore)
+    if (page.currentRevision !== null && index < committedBefore) {
       world.kernel.fail(
         this.#violation(IS_CURRENT, `a current page ends at ${index}, before ${committedBefore}`),
       );
+    }
   }
 
   async #rangesOf(dir: MemoryArchiveDirectory): Promise<readonly ArchiveRange[]> {

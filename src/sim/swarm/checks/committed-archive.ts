@@ -55,8 +55,9 @@ export class CommittedArchive {
   /** Notes when entries are first written to a log, which their leader does before or as it sends them. */
   recordWritten(entries: readonly Entry[], now: number): void {
     for (const { index, term } of entries) {
-      if (index > this.#committed.length && term > (this.#written.get(index)?.term ?? 0))
+      if (index > this.#committed.length && term > (this.#written.get(index)?.term ?? 0)) {
         this.#written.set(index, { term, atMs: now });
+      }
     }
   }
 
@@ -71,8 +72,9 @@ export class CommittedArchive {
     this.#proposed = this.#proposed.filter(({ index }) => index > entry.index);
     if (entry.kind !== 'membership') return;
     this.#membership = entry.membership;
-    if (entry.membership.outgoing.length === 0)
+    if (entry.membership.outgoing.length === 0) {
       for (const id of settledMembersOf(entry.membership)) this.#confirmed.add(id);
+    }
   }
 
   /**
@@ -82,9 +84,11 @@ export class CommittedArchive {
    */
   observeAndFillCompacted(observation: Observation): Observation {
     if (observation.type === 'persist') {
-      for (const entry of observation.write.append)
-        if (entry.kind === 'membership' && entry.index > this.#committed.length)
+      for (const entry of observation.write.append) {
+        if (entry.kind === 'membership' && entry.index > this.#committed.length) {
           this.#proposed = [...this.#proposed, entry];
+        }
+      }
     }
     if (observation.type !== 'started') return observation;
     const [first] = observation.recovered.memberships;

@@ -104,12 +104,14 @@ function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): nu
 export function checkNoLeasesRemain(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
     const left = running?.runtime?.machine.leaseCount ?? 0;
-    if (left > 0)
+    if (left > 0) {
       // Guarantees: LEASE-3
       throw new InvariantViolation('a lease expires on time', id, nowMs, `${left} leases have not ended`);
+    }
     const keys = running?.runtime?.machine.expiringKeyCount ?? 0;
-    if (keys > 0)
+    if (keys > 0) {
       throw new InvariantViolation(KEY_EXPIRES_ON_TIME, id, nowMs, `${keys} keys have not expired`);
+    }
   }
 }
 

@@ -74,14 +74,17 @@ export class ForkAudit {
         this.resetDeadlines();
         for (const node of stopped) empty(node);
         emptied += stopped.length;
-        if (emptied > 2 * this.#nodes.length)
+        if (emptied > 2 * this.#nodes.length) {
           throw new InvariantViolation(
             CONVERGES,
             null,
             kernel.now(),
             'nodes stop again each time that they are emptied',
           );
-      } else if (isSettled) return;
+        }
+      } else if (isSettled) {
+        return;
+      }
     }
   }
 
@@ -107,13 +110,14 @@ export class ForkAudit {
       const key = `${invariant} ${node.id}`;
       const firstMs = this.#sinceMs.get(key) ?? nowMs;
       sinceMs.set(key, firstMs);
-      if (nowMs - firstMs >= this.#withinMs)
+      if (nowMs - firstMs >= this.#withinMs) {
         throw new InvariantViolation(
           invariant,
           node.member,
           nowMs,
           `for ${this.#withinMs} ms without faults, ${detail}`,
         );
+      }
     }
     this.#sinceMs = sinceMs;
   }
@@ -185,8 +189,9 @@ function findLeaderlessMajority(
         one.status.role === 'leader' ||
         side.some((other) => haveDiverged(one.lastCommitted, other.lastCommitted)),
     )
-  )
+  ) {
     return [];
+  }
   // Logs that have forked in their uncommitted entries are two histories as well.
   const alarms = side.flatMap((each) => each.node.running?.status().forks ?? []);
   if (alarms.some(({ peer }) => side.some((each) => each.node.id === peer))) return [];

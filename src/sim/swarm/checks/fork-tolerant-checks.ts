@@ -24,8 +24,9 @@ export class ForkTolerantChecks {
 
   /** @throws InvariantViolation */
   observe(observation: Observation, nowMs: number): void {
-    for (const invariant of this.#invariants)
+    for (const invariant of this.#invariants) {
       if (invariant.eventTypes.includes(observation.type)) invariant.observe(observation, nowMs);
+    }
   }
 
   /** Reports that `hosts` get the directories of a restored cluster. */

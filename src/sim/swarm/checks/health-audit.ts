@@ -87,13 +87,14 @@ export class HealthAudit {
       outageMs >= OUTAGE_MS && outageMs - this.#cluster.clockLossMs(this.#ableAtMs, nowMs) >= OUTAGE_MS;
     const verdicts = isDown || faultFreeMs >= FAULT_FREE_MS ? this.#diagnose() : [];
     const healthy = isDown ? verdicts.find(isHealthy) : undefined;
-    if (healthy !== undefined)
+    if (healthy !== undefined) {
       throw new InvariantViolation(
         NO_FALSE_HEALTH,
         null,
         nowMs,
         `no majority could commit for ${outageMs} ms, and ${describe(healthy)}`,
       );
+    }
     this.#checkAlarms(faultFreeMs >= FAULT_FREE_MS ? verdicts : [], faultFreeMs, nowMs);
   }
 
@@ -103,13 +104,14 @@ export class HealthAudit {
     const alarmed = verdicts.find((each) =>
       falseAlarmsOf(each).some((cause) => this.#suspected.includes(cause)),
     );
-    if (alarmed !== undefined)
+    if (alarmed !== undefined) {
       throw new InvariantViolation(
         NO_FALSE_ALARM,
         null,
         nowMs,
         `there was no fault for ${faultFreeMs} ms, and ${describe(alarmed)}`,
       );
+    }
     this.#suspected = verdicts.flatMap(falseAlarmsOf);
   }
 

@@ -148,18 +148,21 @@ export class ImpairmentAudit {
     if (
       this.#registeredRevision !== null &&
       this.#cluster.nodes.some((node) => isSlow(this.#cluster.maxWriteMs(node)))
-    )
+    ) {
       this.#count('seconds of renewing a lease on impaired nodes', (nowMs - this.#checkedAtMs) / 1_000);
+    }
     this.#checkedAtMs = nowMs;
   }
 
   #trackHang(nowMs: number): void {
     const { nodes } = this.#cluster;
-    if (2 * nodes.filter(({ disk }) => disk.faults.stuck).length >= nodes.length)
+    if (2 * nodes.filter(({ disk }) => disk.faults.stuck).length >= nodes.length) {
       return this.#hangs.begin(nowMs);
+    }
     const lastedMs = this.#hangs.end(nowMs);
-    if (lastedMs > RENEWED_TTL_MS && this.#registeredRevision !== null)
+    if (lastedMs > RENEWED_TTL_MS && this.#registeredRevision !== null) {
       this.#count('hangs longer than the TTL of a renewed lease');
+    }
   }
 
   #checkService(period: Period, nowMs: number): void {
@@ -223,8 +226,9 @@ export class ImpairmentAudit {
     this.#count('seconds with a slow majority', lastedMs / 1_000);
     if (lastedMs <= period.invariant.withinMs) return;
     this.#count('slow majorities that outlasted their bound');
-    if (period.nodes.length < this.#cluster.nodes.length)
+    if (period.nodes.length < this.#cluster.nodes.length) {
       this.#count('slow majorities that outlasted their bound, with a node missing');
+    }
   }
 
   #count(event: ImpairmentEvent, amount = 1): void {

@@ -39,7 +39,7 @@ export async function awaitPlacement(
     const voters = findWrongVoters(membership, zones);
     const leader = findWrongLeader(membership, nodes);
     if (voters === null && leader === null) return;
-    if (kernel.now() - sinceMs >= (voters === null ? LEADER_WITHIN_MS : VOTERS_WITHIN_MS))
+    if (kernel.now() - sinceMs >= (voters === null ? LEADER_WITHIN_MS : VOTERS_WITHIN_MS)) {
       throw new InvariantViolation(
         // Guarantees: MEMBER-9
         'a healed cluster follows its placement',
@@ -47,6 +47,7 @@ export async function awaitPlacement(
         kernel.now(),
         `${voters ?? leader}`,
       );
+    }
   }
 }
 

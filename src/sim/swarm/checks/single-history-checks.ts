@@ -81,22 +81,25 @@ export class SingleHistoryChecks {
    */
   isExpectedError(error: unknown): boolean {
     const invariant = error instanceof InvariantViolation ? error.invariant : null;
-    if (this.tolerance !== 'over')
+    if (this.tolerance !== 'over') {
       return this.tolerance === 'no majority' && invariant === CLIENTS_SERVED_INVARIANT;
+    }
     if (invariant !== null) return invariant !== CALL_DEADLINE_INVARIANT;
     return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
   }
 
   /** Reports that no fault has an effect from `fromMs` on. */
   markFaultFreeFrom(fromMs: number): void {
-    if (this.tolerance === 'intact majority')
+    if (this.tolerance === 'intact majority') {
       this.#faultFreePeriods.push({ fromMs, untilMs: Number.POSITIVE_INFINITY });
+    }
   }
 
   onFaultsBegin(nowMs: number): void {
     const lastPeriod = this.#faultFreePeriods.pop();
-    if (lastPeriod !== undefined)
+    if (lastPeriod !== undefined) {
       this.#faultFreePeriods.push({ ...lastPeriod, untilMs: Math.min(lastPeriod.untilMs, nowMs) });
+    }
     this.liveness.onFaultsBegin();
   }
 

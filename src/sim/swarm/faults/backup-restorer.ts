@@ -110,9 +110,11 @@ export class BackupRestorer {
     for (const entry of log) {
       const { clusterTimeMs, requests } =
         entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-      for (const response of machine.apply(entry.index, clusterTimeMs, requests, entry.term))
-        if (response.type === 'leaseGrant')
+      for (const response of machine.apply(entry.index, clusterTimeMs, requests, entry.term)) {
+        if (response.type === 'leaseGrant') {
           this.#invariant.onLeaseGranted(response.lease, 'the first cluster');
+        }
+      }
     }
     return machine;
   }

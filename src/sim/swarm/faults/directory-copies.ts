@@ -49,8 +49,9 @@ export class RolledBackNodes {
    */
   isFromRolledBackNode(observation: Observation): boolean {
     const { type, node } = observation;
-    if (type === 'turned' && observation.status.role === 'leader')
+    if (type === 'turned' && observation.status.role === 'leader') {
       this.#term = Math.max(this.#term, observation.status.term);
+    }
     if (this.#older.size === 0) return false;
     const isOlder = this.#older.get(nodeNameOf(node))?.member === node;
     if (type === 'opened' && !isOlder) this.#older.delete(nodeNameOf(node));

@@ -22,8 +22,9 @@ export class DirectoryFaults {
 
   constructor(targets: FaultTargets) {
     this.#targets = targets;
-    for (const node of targets.nodes)
+    for (const node of targets.nodes) {
       node.onReady.add(() => void (this.#first ??= copyDirectories(targets.nodes)));
+    }
   }
 
   saveDirectoryCopies(): void {
@@ -102,8 +103,9 @@ export class DirectoryFaults {
       const hosts = this.#nodesIn(spec.group).filter((node) => members().includes(node));
       if (hosts.length > 0) restores.restore(backup, hosts, spec.members === 'all' ? members() : hosts);
     };
-    for (let time = 1; time <= spec.times; time += 1)
+    for (let time = 1; time <= spec.times; time += 1) {
       this.#scheduleDuringFault(active, time * AGE_SHARE, restore);
+    }
     return true;
   }
 
@@ -118,8 +120,9 @@ export class DirectoryFaults {
     const member = replaceWithCopy === undefined ? null : readMemberId(replaceWithCopy);
     if (replaceWithCopy === undefined || member === null) return false;
     const present = node.disk.snapshot();
-    if (member === readMemberId(present) && readWriteCount(replaceWithCopy) === readWriteCount(present))
+    if (member === readMemberId(present) && readWriteCount(replaceWithCopy) === readWriteCount(present)) {
       return false;
+    }
     const { onDataLost, onRollback, note } = this.#targets;
     node.crash('kill');
     note(

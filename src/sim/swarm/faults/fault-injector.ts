@@ -77,15 +77,18 @@ export class SimulatedFaultInjector {
     this.#counts.set(fault.spec.kind, (this.#counts.get(fault.spec.kind) ?? 0) + 1);
     this.#active.add(active);
     if (fault.spec.kind === 'flap') this.#toggleLinksPeriodically(active, fault.spec.everyMs);
-    if (fault.spec.kind === 'stuck disk' && fault.spec.cycle !== undefined)
+    if (fault.spec.kind === 'stuck disk' && fault.spec.cycle !== undefined) {
       this.#stallPeriodically(active, fault.spec.cycle);
+    }
     if (fault.spec.kind === 'stale leader') this.#setLinksLater(active, 'down', fault.spec.slowMs);
     // The machine of a killed process is reachable, and refuses connections at once.
-    if (fault.spec.kind === 'recover' && fault.spec.others === 'kill')
+    if (fault.spec.kind === 'recover' && fault.spec.others === 'kill') {
       this.#setLinksLater(active, 'up', fault.spec.crashAfterMs);
+    }
     if (fault.spec.kind === 'crash in truncation') this.#armCrashOnTruncation(active, fault.spec);
-    if (node !== null && fault.spec.kind === 'resets')
+    if (node !== null && fault.spec.kind === 'resets') {
       this.#resetSocketsPeriodically(active, node.id, fault.spec.everyMs);
+    }
     this.#applyActiveFaults();
     if (!effects.waitsForEvent(fault.spec)) kernel.schedule(fault.forMs, () => this.#endFault(active));
   }

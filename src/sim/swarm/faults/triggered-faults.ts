@@ -126,10 +126,11 @@ export function retryMemberChange(
     attempts += 1;
     const asked = attempts % 2 === 0 ? leader : (nodes[Math.floor(attempts / 2) % nodes.length] ?? leader);
     const isRemovable = membership.voters.length > MIN_VOTERS && corrupt.mayRemove(node);
-    if (change.type !== 'remove' && awaitsPromotion(membership, node.member))
+    if (change.type !== 'remove' && awaitsPromotion(membership, node.member)) {
       asked.changeMembers({ type: 'promote', id: node.id });
-    else if (!isChangeApplied(change, membership) && (change.type !== 'remove' || isRemovable))
+    } else if (!isChangeApplied(change, membership) && (change.type !== 'remove' || isRemovable)) {
       asked.changeMembers(change);
+    }
   };
   request();
   return () => {
@@ -147,8 +148,9 @@ function chooseMemberChange(
   const registration =
     membership.registrations?.find(({ name }) => name === id) ??
     findUnclaimedRegistration(membership, address);
-  if (!onlyAdds && (membersOf(membership).includes(member) || registration?.name === null))
+  if (!onlyAdds && (membersOf(membership).includes(member) || registration?.name === null)) {
     return { type: 'remove', id: registration?.number ?? id };
+  }
   const isReplica = !onlyAdds && draw % 2 === 0;
   if (draw % 3 === 0) return { type: 'add', id, isReplica: isReplica && membership.placement === undefined };
   return { type: 'register', id: (draw + 1).toString(16), peerUrls: [`http://${address}`], isReplica };

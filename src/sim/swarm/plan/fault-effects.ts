@@ -5,8 +5,9 @@ import type { ScheduledFault, FaultSpec } from './faults.ts';
 
 /** Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the latest. */
 export function waitsForEvent(spec: FaultSpec): boolean {
-  if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(spec.kind))
+  if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(spec.kind)) {
     return true;
+  }
   return spec.kind === 'corruption' && spec.moment !== 'at once';
 }
 
@@ -80,10 +81,13 @@ export function maxWriteMs(specs: readonly FaultSpec[]): number {
   let syncMs = HEALTHY_DISK.syncMs.maxMs;
   const stallsMs: number[] = [];
   for (const spec of specs) {
-    if (spec.kind === 'slow disk')
+    if (spec.kind === 'slow disk') {
       syncMs = Math.max(syncMs, (spec.faults.slowSyncMs ?? HEALTHY_DISK.slowSyncMs).maxMs);
-    else if (spec.kind === 'stuck disk' && spec.cycle !== undefined) stallsMs.push(spec.cycle.stuckMs);
-    else return Infinity;
+    } else if (spec.kind === 'stuck disk' && spec.cycle !== undefined) {
+      stallsMs.push(spec.cycle.stuckMs);
+    } else {
+      return Infinity;
+    }
   }
   // Two cycles may cover each other's gaps.
   return stallsMs.length > 1 ? Infinity : syncMs + (stallsMs[0] ?? 0);

@@ -184,8 +184,9 @@ function generateRecovery(
 ): Omit<Extract<FaultSpec, { kind: 'recover' }>, 'kind'> {
   // With two zones, every second node is one of them.
   const half = allNodeNumbers(size).filter((node) => node % 2 === 1);
-  if (size % 2 === 0 && draws.chance(30))
+  if (size % 2 === 0 && draws.chance(30)) {
     return { group: half, others: 'cut off', crashAfterMs: 0, isOnBothSides: true };
+  }
   const group = draws.pick([half, [draws.below(size)], randomNodeSubset(draws, size)]);
   const others = draws.pick([
     'connected',
@@ -216,13 +217,14 @@ function generateDirectoryRollback(
   // The first node alone may have been the whole cluster when the first copies were made.
   if (draws.chance(25)) return { group: [0], behind: [], of: 'first', isApart };
   const of = draws.pick(['now', 'now', 'first'] as const);
-  if (draws.chance(40))
+  if (draws.chance(40)) {
     return {
       group: draws.chance(25) ? allNodeNumbers(size) : randomNodeSubset(draws, size),
       behind: [],
       of,
       isApart,
     };
+  }
   // The smallest majority, of which some nodes get copies and the others miss writes.
   const first = draws.below(size);
   const majority = allNodeNumbers((size >> 1) + 1).map((position) => (first + position) % size);
@@ -290,8 +292,9 @@ function generateCorruption(
     { kind: 'lost log' },
     { kind: 'wiped' },
   ] as const);
-  if (corruption.kind === 'lost batches' && corruption.behind === 1)
+  if (corruption.kind === 'lost batches' && corruption.behind === 1) {
     return { corruption, moment: 'after a vote' };
+  }
   const isOfNewest = corruption.kind === 'bit flip' && corruption.of === 'newest block';
   return { corruption, moment: isOfNewest ? 'before the watermark' : 'at once' };
 }

@@ -61,10 +61,12 @@ export function generateLifecycleFaults(
   const initialMembers = shape.initialMembers ?? (grows && source.stream('founders').chance(60) ? 1 : size);
   const grown = grows && initialMembers === size ? size + SPARE_NODE_COUNT : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
-    if (kind === 'growth')
+    if (kind === 'growth') {
       return rounds.flatMap((round) => generateMemberAdditions(round, draws, initialMembers, grown));
-    if (kind === 'other rules' || kind === 'import' || kind === 'queue' || kind === 'range transactions')
+    }
+    if (kind === 'other rules' || kind === 'import' || kind === 'queue' || kind === 'range transactions') {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
+    }
     if (kind === 'second init') return [generateFaultDuringBootstrap(kind, draws, initialMembers)];
     const early =
       kind === 'emptied directories' && draws.chance(40)

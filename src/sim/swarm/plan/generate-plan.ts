@@ -329,8 +329,9 @@ function generateBootstrapFaults(
     // Only the 'crash at step' fault below uses `crashKind`. That fault crashes the node during one of its next disk
     // writes. It starts at time 0, so that it hits the few writes with which the nodes form the cluster.
     const crashKind = draws.pick(['kill', 'power cut'] as const);
-    if (kind === 'crash at step')
+    if (kind === 'crash at step') {
       return { atMs: 0, forMs, spec: { kind, target, crashKind, steps: draws.between(1, 20) } };
+    }
     const atMs = draws.below(draws.pick([10, 30, 100, 400]));
     return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, target) };
   });

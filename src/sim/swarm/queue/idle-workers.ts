@@ -43,10 +43,11 @@ export class IdleWorkers {
   async check(): Promise<void> {
     const { startProgram, injectFault, eventually, draws, fail } = this.#run;
     const workers = Array.from({ length: WORKERS }, startProgram);
-    for (const { db } of workers)
+    for (const { db } of workers) {
       db.queue(QUEUE)
         .work((job) => this.#handle(job), { ttlMs: TTL_MS })
         .catch(fail);
+    }
     for (const round of ['first', 'second', 'with dead workers']) {
       await eventually(WOKEN, async () => {
         const idle = await this.#insist(() => this.#db.count(COUNT_IDLE.count));
@@ -66,8 +67,9 @@ export class IdleWorkers {
       const push = { push: queue, value: '', type: cause, delayMs, dedupId: `${round} ${ids.length}` };
       const { results } = await this.#insist(() => this.#db.txn({ do: [COUNT_IDLE, push, COUNT_IDLE] }));
       const [before, { id }, after] = results;
-      if (before - after > 1)
+      if (before - after > 1) {
         invariants.violated('a push wakes at most one worker', `it woke ${before - after}`);
+      }
       ids.push(id);
     }
     if (cause === 'retry') {
@@ -87,9 +89,11 @@ export class IdleWorkers {
   }
 
   async #handle(job: Job): Promise<void> {
-    if (job.lastError === undefined && (job.type === 'backoff' || job.type === 'retry'))
+    if (job.lastError === undefined && (job.type === 'backoff' || job.type === 'retry')) {
       await job.fail('the first attempt fails', { retry: job.type === 'backoff' });
-    else await new Promise<void>((resolve) => this.#started.push(resolve));
+    } else {
+      await new Promise<void>((resolve) => this.#started.push(resolve));
+    }
   }
 
   /** Repeats a call until the cluster has answered it. */

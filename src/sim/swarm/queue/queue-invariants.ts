@@ -100,11 +100,13 @@ export class QueueInvariants {
   /** Called for a push to the queue without workers, whose jobs exist until they are removed or purged. */
   onReservedPush(dedupId: string, id: string): void {
     const last = this.#reservations.get(dedupId);
-    if (last?.isReleased === false && last.id !== id)
+    if (last?.isReleased === false && last.id !== id) {
       this.violated(EXISTENCE.repeated, `${dedupId} has the jobs ${last.id} and ${id}`);
-    if (last?.isReleased === true && last.id === id)
+    }
+    if (last?.isReleased === true && last.id === id) {
       // Guarantees: QUEUE-2
       this.violated('remove and purge release a dedupId', `${dedupId} still belongs to job ${id}`);
+    }
     this.#reservations.set(dedupId, { id, isReleased: false });
   }
 
@@ -129,13 +131,19 @@ export class QueueInvariants {
     // Only the end of a lease can use up an attempt that no handler has seen, or overrule the end that one asked for.
     const wasAbandoned = held.lastError === ABANDONED_ERROR;
     const expected = (job.last?.held.attempt ?? 0) + (job.last?.end === 'givenBack' ? 0 : 1);
-    if (held.attempt < expected || held.attempt > Math.min(MAX_ATTEMPTS, wasAbandoned ? Infinity : expected))
+    if (
+      held.attempt < expected ||
+      held.attempt > Math.min(MAX_ATTEMPTS, wasAbandoned ? Infinity : expected)
+    ) {
       this.violated(COUNTED, `${what} began instead of attempt ${expected} of ${MAX_ATTEMPTS}`);
-    if (!wasAbandoned && (job.last?.end === 'handled' || job.last?.end === 'failedForGood'))
+    }
+    if (!wasAbandoned && (job.last?.end === 'handled' || job.last?.end === 'failedForGood')) {
       this.violated(ENDS_ONCE, `${what} began after the end ${job.last.end}`);
-    if (this.#now() < job.earliestMs)
+    }
+    if (this.#now() < job.earliestMs) {
       // Guarantees: QUEUE-8
       this.violated('a job never starts early', `${what} began ${job.earliestMs - this.#now()} ms early`);
+    }
     if (wasAbandoned) this.count('jobs taken over from a lost worker');
     job.last = { held };
     job.earliestMs = this.#now() + backoffMs(held);
@@ -162,24 +170,28 @@ export class QueueInvariants {
     const facts = `${name}: its push is ${push}, and it has ${hasExisted ? '' : 'not '}appeared in the queue`;
     if (hasExisted && push === 'rejected') this.violated(EXISTENCE[origin], facts);
     if (origin === 'transaction') {
-      if (hasExisted !== hasReceipt || (push === 'acknowledged' && !hasReceipt))
+      if (hasExisted !== hasReceipt || (push === 'acknowledged' && !hasReceipt)) {
         this.violated(
           EXISTENCE.transaction,
           `${facts}; the other write is ${hasReceipt ? 'there' : 'missing'}`,
         );
+      }
       this.count(hasReceipt ? 'jobs of committed transactions' : 'pushes of failed transactions');
     }
     if (!hasExisted && push !== 'acknowledged') return;
     const ends = results + Number(isDead) + Number(removal === 'acknowledged');
-    if (ends > 1)
+    if (ends > 1) {
       this.violated(ENDS_ONCE, `${name} has ${results} results; dead: ${isDead}; removal: ${removal}`);
-    if (ends === 0 && !wasHandled && removal === 'none')
+    }
+    if (ends === 0 && !wasHandled && removal === 'none') {
       // Guarantees: QUEUE-1
       this.violated('each job is finished, removed or dead', `${name} is lost`);
-    if (isDead && last?.end === 'failedForGood' && deadAfter === last.held.attempt)
+    }
+    if (isDead && last?.end === 'failedForGood' && deadAfter === last.held.attempt) {
       this.count('jobs failed for good');
-    else if (isDead && deadAfter !== MAX_ATTEMPTS)
+    } else if (isDead && deadAfter !== MAX_ATTEMPTS) {
       this.violated(COUNTED, `${name} is dead after ${deadAfter} attempts`);
+    }
     this.count(isDead ? 'dead jobs' : removal === 'acknowledged' ? 'removed jobs' : 'finished jobs');
   }
 

@@ -82,9 +82,11 @@ export class QueueRun extends OperatorScenario {
     for (let fault = 0; fault < FAULTS; fault += 1) {
       await this.operator.pause(this.draws.pick([200, 500, 1_500]));
       const worker = this.draws.pick([...this.#workers]);
-      if (this.draws.chance(45))
+      if (this.draws.chance(45)) {
         this.#replace(worker, this.draws.pick(['killed', 'killed', 'stopped'] as const));
-      else worker.machine.stall(this.draws.between(100, 3 * TTL_MS));
+      } else {
+        worker.machine.stall(this.draws.between(100, 3 * TTL_MS));
+      }
       if (fault === restoredAt) await this.#restore();
       else await this.injectFault(fault === emptiedAt ? 'empty' : this.draws.pick(NODE_FAULTS));
     }

@@ -57,15 +57,17 @@ export class ChaosOperator {
     const inside = nodes.filter((_, at) => group.includes(at));
     const outside = nodes.filter((node) => !inside.includes(node));
     if (others === 'kill' || others === 'power cut') {
-      for (const node of outside)
+      for (const node of outside) {
         active.cleanups.push(
           kernel.schedule(crashAfterMs, () => node.crash(others)),
           () => node.start(),
         );
+      }
     }
     this.#work({ host: OPERATOR_HOSTS.inside, nodes: inside, active, draws }).catch(kernel.fail);
-    if (isOnBothSides && outside.length > 0)
+    if (isOnBothSides && outside.length > 0) {
       this.#work({ host: OPERATOR_HOSTS.outside, nodes: outside, active, draws }).catch(kernel.fail);
+    }
   }
 
   async run(line: CommandLine): Promise<CommandOutcome> {
@@ -113,8 +115,9 @@ export class ChaosOperator {
     const { missing = [], missingInitialMembers = [] } = last?.assessment ?? {};
     const unseen = this.#world.members().flatMap((node) => (nodes.includes(node) ? [] : node.id));
     // Many commands are as the documentation says, so that both sides of a cut often finish in time.
-    if (draws.chance(last === null ? 50 : 25))
+    if (draws.chance(last === null ? 50 : 25)) {
       return { host, endpoints: nodes, acceptsLoss: true, without: unseen, killAfterSteps: Infinity };
+    }
     return {
       host,
       endpoints: draws.chance(60) ? nodes : some,

@@ -92,8 +92,9 @@ export class ClusterHistories {
       history?.recoveryOrigin === null ||
       history?.checks.archive.committed.length !== 0 ||
       first === undefined
-    )
+    ) {
       return;
+    }
     const entries = Array.from(
       { length: base.index },
       (_, at): Entry =>

@@ -96,13 +96,14 @@ export class LastCopyTracker {
       if (former === undefined) continue;
       copies.lost.delete(former);
       const gone = this.#withoutCopy(deleted);
-      if (gone.length > 0)
+      if (gone.length > 0) {
         throw new InvariantViolation(
           LAST_COPY,
           member,
           this.#now(),
           `it has deleted the data of ${former}, with ${describe(gone)}`,
         );
+      }
     }
   }
 

@@ -129,8 +129,9 @@ export class RecoverCommand {
         if (order !== null) invariants.orders.add(order);
         try {
           const report = await running.survivor.handle(parseRecoveryRequest(step, JSON.stringify(fields)));
-          if (self.isAlive && report.state.kind === 'retired')
+          if (self.isAlive && report.state.kind === 'retired') {
             invariants.onRetired(report.member, report.clusterId);
+          }
           return report;
         } catch (error) {
           if (!QuorateError.is(error)) throw error;

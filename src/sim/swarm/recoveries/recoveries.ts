@@ -136,11 +136,12 @@ export class Recoveries {
     if (!world.isChecked()) return;
     this.#invariants.checkRegisters();
     if (leader === null && this.copies.hasDestroyedData) return;
-    if (leader === null)
+    if (leader === null) {
       this.#invariants.fail(
         RECONVERGENCE_INVARIANT,
         'no node has usable data, although no fault has destroyed any',
       );
+    }
     this.#invariants.checkFinalState(leader);
     world.count('recoveries checked to the end');
     world.count('writes that only lost/ has', this.copies.checkServedOrReported(leader));
@@ -201,8 +202,9 @@ export class Recoveries {
       },
       onRegisterCall: (clusterId, call) => this.#invariants.onRegisterCall(clusterId, call),
       onConflict: (message) => {
-        if (isChecked() && this.histories.current.length === 1)
+        if (isChecked() && this.histories.current.length === 1) {
           this.#invariants.fail(NO_FAILBACK_INVARIANT, `${name} reports: ${message}`);
+        }
       },
     });
   }

@@ -84,25 +84,30 @@ export class RecoveryInvariants {
   /** Checks an event of a node of this cluster. */
   observe(seen: Observation, node: SimulatedNode, history: ClusterHistory): void {
     if (seen.type === 'applied') this.#onApplied(seen.entry, node, history);
-    if (seen.type === 'restored' && this.#retired.has(`${seen.node} ${history.id}`))
+    if (seen.type === 'restored' && this.#retired.has(`${seen.node} ${history.id}`)) {
       this.fail(RETIRED_FOR_GOOD, `${node.id} runs the log of ${history.id}`);
+    }
   }
 
   #onApplied(entry: Entry, node: SimulatedNode, history: ClusterHistory): void {
     const { index, term } = entry;
     const machine = node.running?.runtime?.machine;
     if (machine === undefined || history.revisions === null) return;
-    for (const key of keysInEntry(entry))
+    for (const key of keysInEntry(entry)) {
       if (!history.keys.has(key) && hasKey(machine, key)) history.keys.set(key, index);
+    }
     // An unfinished transaction may still fail, and give its revision back.
     const revision = machine.revision - Number(machine.isUnfinished);
     if (node.term === term) history.ofLeadersTerm.set(index, revision);
     history.revisions.last = Math.max(history.revisions.last, revision);
-    for (const { operation } of history.recoveryOrigin === null ? [] : decodeEntryRequests(entry))
+    for (const { operation } of history.recoveryOrigin === null ? [] : decodeEntryRequests(entry)) {
       if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
-    for (const { old, isLossless, log } of this.#bootstraps.values())
-      if (old === history && isLossless && !contains(log, index, term))
+    }
+    for (const { old, isLossless, log } of this.#bootstraps.values()) {
+      if (old === history && isLossless && !contains(log, index, term)) {
         this.fail(LOSSLESS, `${node.id} applies entry ${index} of ${old.id} after the recovery`);
+      }
+    }
   }
 
   /** Checks that this recovered cluster was allowed to begin. */
@@ -110,17 +115,19 @@ export class RecoveryInvariants {
     const old = this.#histories.withId(recoveredCluster.recoveryOrigin?.originalClusters[0]);
     const order = [...this.orders].findLast((each) => each.initialMember === initialMember);
     const log = old?.retiredLogs.get(initialMember);
-    if (old === undefined || order === undefined || log === undefined)
+    if (old === undefined || order === undefined || log === undefined) {
       this.fail(RETIRED_FOR_GOOD, `${initialMember} bootstraps without retiring`);
+    }
     // A command cannot find nodes that have become members after the last entry of every survivor.
     const known = order.survivors.flatMap(({ state }) => ('log' in state ? state.log.names : []));
     for (const { host, member, reached } of order.majorities) {
       const names = reached.map(({ id }) => id);
-      if (this.#histories.of(member) === old && names.some((name) => known.includes(name)))
+      if (this.#histories.of(member) === old && names.some((name) => known.includes(name))) {
         this.fail(
           MAJORITY_STAYS,
           `${initialMember} bootstraps a recovered cluster, although ${host} could reach ${names.join(', ')} throughout`,
         );
+      }
     }
     const members = order.survivors.map(({ member }) => member);
     for (const other of this.#bootstraps.values()) {
@@ -128,11 +135,12 @@ export class RecoveryInvariants {
       const isGivenUp = [initialMember, other.initialMember].some((each) =>
         this.givenUp.has(nodeNameOf(each)),
       );
-      if (other.old === old && common !== undefined && !isGivenUp)
+      if (other.old === old && common !== undefined && !isGivenUp) {
         this.fail(
           ONE_RECOVERED_CLUSTER,
           `${common.id} is a survivor for both ${other.initialMember} and ${initialMember}`,
         );
+      }
     }
     this.#bootstraps.set(recoveredCluster, { ...order, old, log, isLossless: false });
   }
@@ -142,27 +150,32 @@ export class RecoveryInvariants {
     const bootstrapping = this.#bootstraps.get(recoveredCluster);
     if (bootstrapping === undefined) return;
     const { old, log, initialMember } = bootstrapping;
-    if (machine.revision <= (old.revisions?.last ?? 0))
+    if (machine.revision <= (old.revisions?.last ?? 0)) {
       this.fail(
         REVISIONS_INCREASE_AFTER_RESTORE,
         `${initialMember} begins at ${machine.revision}, not above ${old.revisions?.last}`,
       );
+    }
     const { isLossless, completeUntilMs } = recordOf(old.id, machine);
     bootstrapping.isLossless = isLossless;
     const last = old.checks.archive.committed.at(-1)?.entry;
-    if (isLossless && last !== undefined && !contains(log, last.index, last.term))
+    if (isLossless && last !== undefined && !contains(log, last.index, last.term)) {
       this.fail(LOSSLESS, `${initialMember} is missing entry ${last.index}`);
+    }
     const kept = keysInState(machine);
     for (const key of kept) recoveredCluster.keys.set(key, 0);
     const heldIndex = lastIndexHeld(bootstrapping);
-    if ((recoveredCluster.recoveryOrigin?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
+    if ((recoveredCluster.recoveryOrigin?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0)) {
       this.fail(KEEPS_SURVIVORS_WRITES, `${initialMember} is missing the revision of entry ${heldIndex}`);
-    for (const [key, index] of old.keys)
-      if (!kept.has(key) && (isLossless || index <= heldIndex))
+    }
+    for (const [key, index] of old.keys) {
+      if (!kept.has(key) && (isLossless || index <= heldIndex)) {
         this.fail(
           isLossless ? LOSSLESS : KEEPS_SURVIVORS_WRITES,
           `${initialMember} is missing ${key} of entry ${index}`,
         );
+      }
+    }
     const untilMs = (completeUntilMs ?? 0) - SIMULATION_EPOCH_MS - maxClockLossMs(this.#plan, 0, this.#now());
     for (const [key, atMs] of old.acknowledged) {
       if (kept.has(key)) recoveredCluster.acknowledged.set(key, atMs);
@@ -171,11 +184,12 @@ export class RecoveryInvariants {
   }
 
   onAcknowledged({ key, revision, clientsCluster }: AcknowledgedWrite): void {
-    if (revision < (this.#histories.withId(clientsCluster)?.revisions?.first ?? 0))
+    if (revision < (this.#histories.withId(clientsCluster)?.revisions?.first ?? 0)) {
       this.fail(
         NO_FAILBACK_INVARIANT,
         `a client of ${clientsCluster} has written ${key} at revision ${revision}`,
       );
+    }
     this.#histories.all
       .find(
         ({ revisions }) => revisions !== null && revisions.first <= revision && revision <= revisions.last,
@@ -198,20 +212,22 @@ export class RecoveryInvariants {
           call.outcome.type === 'ok' || (call.type === 'write' && logged.has(valueOf(call.operation))),
       );
       const verdict = checkBlackBox(calls);
-      if (verdict.type !== 'legal')
+      if (verdict.type !== 'legal') {
         this.fail(
           // Guarantees: SAFETY-1, READ-1, WRITE-1, WRITE-2
           `linearizability (${verdict.type})`,
           verdict.type === 'illegal' ? verdict.refutation.report : `cluster ${id}`,
         );
+      }
     }
   }
 
   /** Checks the state of a leader that has applied everything. */
   checkFinalState({ member, running }: SimulatedNode): void {
     const machine = running?.runtime?.machine;
-    for (const key of this.#histories.of(member)?.acknowledged.keys() ?? [])
+    for (const key of this.#histories.of(member)?.acknowledged.keys() ?? []) {
       if (machine === undefined || !hasKey(machine, key)) this.fail(WRITES_KEPT, `${key} is missing`);
+    }
   }
 
   fail(invariant: string, detail: string): never {
@@ -247,7 +263,8 @@ function recordOf(originalCluster: string, machine: StateMachine): NonNullable<F
     ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
   );
   const recovery = records.find(({ from }) => from === originalCluster)?.recovery;
-  if (recovery === undefined)
+  if (recovery === undefined) {
     throw new Error(`the recovered cluster of ${originalCluster} has no record of its recovery`);
+  }
   return recovery;
 }

@@ -88,8 +88,9 @@ export class TransactInvariants {
   checkEnd(): void {
     for (const attempt of this.attempts) {
       const states = this.#states.slice(attempt.firstState);
-      if (!states.some((records) => firstMismatch(attempt, records) === null))
+      if (!states.some((records) => firstMismatch(attempt, records) === null)) {
         this.#fail(SNAPSHOT, attempt, 'no state since the start gives these results');
+      }
       if (attempt.isAcknowledged && !attempt.isCommitted) this.#fail(DURABLE, attempt, 'it has no commit');
     }
   }

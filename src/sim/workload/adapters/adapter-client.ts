@@ -67,8 +67,9 @@ export class AdapterClient {
     // a client of its own.
     const unique = `${name}.${this.#count}`;
     let drawn: ProtocolRequest | null = null;
-    while (drawn === null)
+    while (drawn === null) {
       drawn = protocol(withRandomReadLevel(generateOperation(draws, this.#knowledge, unique), levels, draws));
+    }
     const request = drawn;
     const timeoutMs = draws.pick(timing.timeoutsMs);
     const driver = {
@@ -81,7 +82,8 @@ export class AdapterClient {
         this.open = 0;
       });
     if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
-    if (response?.type === 'readResponse' && !isMetadata(response.result))
+    if (response?.type === 'readResponse' && !isMetadata(response.result)) {
       this.#knowledge.learnFromRead(response.revision, response.result);
+    }
   }
 }

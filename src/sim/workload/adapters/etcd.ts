@@ -68,10 +68,11 @@ function toEtcdWrite(drawn: Operation, encoding: Encoding): ProtocolRequest | nu
   const { request_put: put, request_delete_range: deletion = {} } = toEtcdRequestOp(operation);
   const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const to = { encoding, arrival };
-    if (put !== undefined)
+    if (put !== undefined) {
       return toWriteResponse(
         fromEtcdPutResponse(await callKvMethod('Put', schema.PutRequest, put, schema.PutResponse, to)),
       );
+    }
     const response = await callKvMethod(
       'DeleteRange',
       schema.DeleteRangeRequest,
@@ -234,8 +235,9 @@ async function callKvMethod<Request, Response>(
   } catch (error) {
     const { message } = toEtcdError(error);
     // A client repeats such a call, so the checkers must find no trace of it.
-    if (error instanceof NotAppliedError)
+    if (error instanceof NotAppliedError) {
       throw new QuorateError('UNAVAILABLE', message, { outcome: 'not-applied' });
+    }
     const [, code = 'INTERNAL', outcome = 'unknown'] =
       EXPECTED.find(([each]) => ETCD_ERRORS[each][1] === message) ?? [];
     throw new QuorateError(code, message, { outcome });
@@ -246,8 +248,9 @@ async function callKvMethod<Request, Response>(
 
 async function concatParts(parts: readonly EncodedPart[]): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
-  for (const part of parts)
+  for (const part of parts) {
     for await (const chunk of isBytes(part) ? [part] : part.chunks()) chunks.push(chunk);
+  }
   return Buffer.concat(chunks);
 }
 

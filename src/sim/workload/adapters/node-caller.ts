@@ -41,8 +41,9 @@ export class NodeCaller {
       });
       this.#transmit(host, node.id, () => {
         const { listening } = node;
-        if (listening === null)
+        if (listening === null) {
           return reject(new QuorateError('UNAVAILABLE', 'connection refused', { outcome: 'not-applied' }));
+        }
         const { self, handlers, authentication } = listening;
         const connection = new AbortController();
         hangUp = () => self.run(() => connection.abort());

@@ -126,8 +126,9 @@ export class CallRecorder {
     this.#recording.note(() => `${call.client} hears ${call.callId}: ${formatForTrace(response)}`);
     if (request.type === 'write' && response.type === 'writeResponse') {
       const output = response.response;
-      if (output.type === 'failure' && output.failure.code === 'SESSION_EXPIRED')
+      if (output.type === 'failure' && output.failure.code === 'SESSION_EXPIRED') {
         return this.#recordUnknown(request, call);
+      }
       this.#checkResponseRetained(output);
       this.#recording.record({ ...call, returnMs, ...request, outcome: { type: 'ok', output } });
     } else if (request.type === 'read' && response.type === 'readResponse' && !isMetadata(response.result)) {

@@ -46,8 +46,9 @@ async function fill(leavingBytes) {
   if (mostBytes > 0) execFileSync('fallocate', ['--length', String(mostBytes), filler]);
   const file = await open(filler, 'a');
   try {
-    for (let left = await excessBytes(); left > 0; left = await excessBytes())
+    for (let left = await excessBytes(); left > 0; left = await excessBytes()) {
       await file.write(CHUNK, 0, Math.min(CHUNK.length, left));
+    }
   } catch (error) {
     // The node can take the last blocks first.
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error;

@@ -120,8 +120,9 @@ export class ControlPlane {
 
   /** Waits until the controller manager has made what the pods of a namespace need. */
   async untilUsable(namespace: string): Promise<void> {
-    for (const object of ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'])
+    for (const object of ['serviceaccounts/default', 'configmaps/kube-root-ca.crt']) {
       await waitFor(object, () => this.api.get(`/api/v1/namespaces/${namespace}/${object}`), WAIT_TIMEOUT_MS);
+    }
   }
 
   /** Returns the leases of the controllers. */

@@ -30,8 +30,9 @@ export async function startMachines(
   for (let number = 1; number <= count; number += 1) hosts.push(await network.addHost(`m${number}`));
   const machines: SupervisedProcess[] = [];
   for (const host of hosts) {
-    for (const other of hosts)
+    for (const other of hosts) {
       if (other !== host) await other.ip(`route add ${podsOf(host)} via ${host.address}`);
+    }
     await network.hub.ip(`route add ${podsOf(host)} via ${host.address}`);
     const dir = network.path(host.name);
     await configure(dir, host, network.hub);
@@ -43,8 +44,9 @@ export async function startMachines(
       env: { PATH: `${programOf('.')}:${process.env['PATH']}:/usr/sbin:/sbin` },
     });
   }
-  for (const { name } of hosts)
+  for (const { name } of hosts) {
     await waitFor(`the node ${name}`, () => plane.api.get(`/api/v1/nodes/${name}`), WAIT_TIMEOUT_MS);
+  }
   await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${WAIT_TIMEOUT_MS}ms`]);
   return machines;
 }
@@ -69,8 +71,9 @@ export async function removeControlGroups(): Promise<void> {
   );
   await waitFor('the end of all containers', async () => {
     for (const parent of parents.filter((each) => existsSync(each))) {
-      for (const entry of await readdir(parent, { withFileTypes: true }))
+      for (const entry of await readdir(parent, { withFileTypes: true })) {
         if (entry.isDirectory()) await rmdir(path.join(parent, entry.name));
+      }
       await rmdir(parent);
     }
     return true;

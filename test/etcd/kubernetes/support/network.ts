@@ -102,8 +102,9 @@ export class Network {
       { from: other, to: host },
     ]);
     const change = async (verb: '--append' | '--delete'): Promise<void> => {
-      for (const { from, to } of directions)
+      for (const { from, to } of directions) {
         await to.run('iptables', ['--wait', verb, 'INPUT', '--source', from.address, '--jump', 'DROP']);
+      }
     };
     await change('--append');
     return async () => await change('--delete');

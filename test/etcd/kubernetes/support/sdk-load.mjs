@@ -25,8 +25,9 @@ async function count() {
       const { value, revision } = await db.increment('count');
       totals.counted += 1;
       if (value !== BigInt(totals.counted)) throw new Error(`increment ${totals.counted} returned ${value}`);
-      if ((await db.get('count'))?.modRevision !== revision)
+      if ((await db.get('count'))?.modRevision !== revision) {
         throw new Error(`a read missed revision ${revision}`);
+      }
       if (!(await db.verify(lock)).holds) throw new Error('the lock is lost');
     } catch (error) {
       if (totals.failures.length < 10) totals.failures.push(`${new Date().toISOString()} ${String(error)}`);

@@ -155,8 +155,9 @@ async function install(operator: Operator): Promise<void> {
   await operator.follow('Install', { step: 6 });
   await waitFor('a healthy cluster', () => operator.follow('Install', { step: 7 }));
   // The remaining block needs a host with Prometheus.
-  for (const step of [0, 1])
+  for (const step of [0, 1]) {
     await operator.follow('Set up Prometheus', { pages: ['docs/operate/monitoring.md'], step });
+  }
   const scrape = `curl -fsS --cacert certs/ca.crt --oauth2-bearer "$(cat token)" https://${N1}:7400/metrics`;
   expect(await waitFor('the token on n1', () => operator.site.type(scrape))).toContain('quorate_has_leader');
 }
@@ -335,10 +336,11 @@ async function restoreByHand(operator: Operator): Promise<void> {
     /^All hosts have (\S+)$/mu.exec(await operator.follow('Restore without systemd')) ?? [];
   for (const address of ADDRESSES) await operator.kill(address);
   // The later sections expect the data at the usual path, so the directory is renamed instead of changing the setting.
-  for (const address of ADDRESSES)
+  for (const address of ADDRESSES) {
     await site.type(
       `ssh root@${address} 'mv /var/lib/quorate old; mv ${restored} /var/lib/quorate; systemctl start quorate'`,
     );
+  }
   await site.type(UNTIL_HEALTHY);
   expect(await site.type('quorate get app/config')).toBe('new');
   expect(await site.type('quorate scan app/orders/ --count'), 'a key newer than the backup').toBe('0\n');

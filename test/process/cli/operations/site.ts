@@ -87,8 +87,9 @@ export class Site {
     this.#transcript += `\n$ ${commands.trim()}\n`;
     let out = '';
     shell.stdout.on('data', (text) => (out += String(text)));
-    for (const stream of [shell.stdout, shell.stderr])
+    for (const stream of [shell.stdout, shell.stderr]) {
       stream.on('data', (text) => (this.#transcript += String(text)));
+    }
     const [code] = await once(shell, 'close');
     this.#leftovers.removeProcess(shell.pid);
     if (code !== 0) throw new Error(`exit code ${code} of:\n${commands}`);
@@ -107,8 +108,9 @@ export class Site {
       ...IMITATED,
       quorate: `exec "${process.execPath}" "${modules}/quorate/dist/bin/quorate.js" "$@"`,
     };
-    for (const [name, script] of Object.entries(scripts))
+    for (const [name, script] of Object.entries(scripts)) {
       await writeFile(path.join(this.#dir, 'bin', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
+    }
   }
 
   /** Returns the newest lines of the log of each machine. */

@@ -115,8 +115,9 @@ function checkOperation(
     .toBeLessThanOrEqual(countedBytes);
   if (machine.addedHistoryBytes === addedHistoryBytes) return;
   apply(machine, request({ type: 'compact', revision: machine.revision + 1 }));
-  while (machine.hasCompactedEvents)
+  while (machine.hasCompactedEvents) {
     inOneStep(machine, `freeing after ${name}`, () => machine.cleanUp(1_000));
+  }
   saveAndLoad(machine, `compacting after ${name}`);
 }
 
@@ -136,8 +137,9 @@ function sendInNewSession(machine: StateMachine, name: string, operation: Operat
   }
   const [response] = responses;
   if (response === undefined) throw new Error(`${name} has no response`);
-  if (response.type === 'failure')
+  if (response.type === 'failure') {
     expect(machine.revision, `${name}: the revision after a failure`).toBe(revision);
+  }
   return response;
 }
 

@@ -130,15 +130,17 @@ export function* costlyRequests({ keyAt }: LargeStore): Generator<CostlyRequest>
     for (const [number, query] of variants(key).entries()) {
       const name = `${query.type} #${number}`;
       if (checkQuery(query, DEFAULT_LIMITS) === null) yield { name, query };
-      if (query.type === 'get' || query.type === 'scan' || query.type === 'historical')
+      if (query.type === 'get' || query.type === 'scan' || query.type === 'historical') {
         yield* repeated(name, (count) => txn(times(count, () => query)));
+      }
     }
   }
-  for (const compare of COMPARES)
+  for (const compare of COMPARES) {
     yield* repeated(`a comparison of the ${compare.operand.type}`, (count) => ({
       ...txn([]),
       when: times(count, () => compare),
     }));
+  }
 }
 
 function* repeated(name: string, leaf: (count: number) => TxnOperation): Generator<CostlyRequest> {
@@ -147,12 +149,13 @@ function* repeated(name: string, leaf: (count: number) => TxnOperation): Generat
     const step = leaf(1);
     if (!isAccepted(step) || count * encodeOperation(step).length > DEFAULT_LIMITS.maxRequestBytes) return;
     const operation = nest(shape, leaf);
-    if (isAccepted(operation))
+    if (isAccepted(operation)) {
       yield {
         name: `${count} times ${name}`,
         operation,
         ...(isReadOnly(operation) ? { query: operation } : {}),
       };
+    }
   }
 }
 
@@ -170,9 +173,11 @@ function* operationVariants(key: Uint8Array): Generator<[string, (key: Uint8Arra
         return Object.fromEntries([['type', type], ...values.filter(([, value]) => value !== undefined)]);
       };
     yield [type, variant('', 0)];
-    for (const [name, kind] of fields)
-      for (let number = 1; number < FIELDS[kind](key).length; number += 1)
+    for (const [name, kind] of fields) {
+      for (let number = 1; number < FIELDS[kind](key).length; number += 1) {
         yield [`${type} with ${name} #${number}`, variant(name, number)];
+      }
+    }
   }
 }
 

@@ -73,11 +73,12 @@ function* reachableStores(profile: FieldValues): Generator<[name: string, create
     yield [name, () => build(profile, pair, REPEATS)];
     for (const kind of kinds) {
       known.add(kind);
-      for (const value of kind === 'bystander' ? [] : CONTENTS)
+      for (const value of kind === 'bystander' ? [] : CONTENTS) {
         yield [
           `${name}, ${value.length} bytes in ${kind}`,
           () => overwrite(build(profile, pair, REPEATS), kind, value),
         ];
+      }
     }
   }
 }

@@ -43,8 +43,9 @@ export class SharedNode {
     let longestUs = 0;
     for (let from = 0; from < operations.length; from += BURST) {
       const burst = operations.slice(from, from + BURST);
-      for (const [at, operation] of burst.entries())
+      for (const [at, operation] of burst.entries()) {
         this.#fixture.receiveFromClient(write(at + 1, operation), this.#nowMs);
+      }
       for (
         let open = burst.length;
         open > 0;

@@ -54,8 +54,9 @@ describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
     const { cluster, leader, term } = await working(seed);
     cluster.stop(leader);
     const untilMs = cluster.nowMs + 2 * E_MS;
-    while (cluster.nowMs < untilMs)
+    while (cluster.nowMs < untilMs) {
       expect(await writeMs(cluster), cluster.recentTrace).toBeLessThanOrEqual(200);
+    }
     expect(leader.isRunning).toBe(false);
     expect(cluster.leadership?.term, cluster.recentTrace).toBe(term + 1);
   });

@@ -332,8 +332,9 @@ export class LinkedCluster implements SimulationContext {
     try {
       this.#invariants.observe(observation, this.nowMs);
     } catch (error) {
-      if (!(error instanceof InvariantViolation && this.suspended.has(error.invariant)))
+      if (!(error instanceof InvariantViolation && this.suspended.has(error.invariant))) {
         this.kernel.fail(error);
+      }
     }
   }
 

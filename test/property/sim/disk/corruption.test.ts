@@ -115,9 +115,11 @@ describe('corruption of a closed directory', () => {
         storage.crash('power cut');
         fc.pre(storage.disk.corruption({ kind: 'lost tail', batches }));
         const { found, rejection } = await reopen(storage);
-        if (rejection === null)
+        if (rejection === null) {
           expect(storage.history.slice(-1 - unvouched(storage.history))).toContainEqual(found);
-        else expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
+        } else {
+          expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
+        }
       }),
       { numRuns: runs(200) },
     );

@@ -109,8 +109,9 @@ describe('a directory with snapshots after a crash before, during and after ever
             storage.committed = Math.max(storage.committed, found.commitHint);
             storage.kept = storage.keptBeside(found);
             storage.continueFrom(found);
-            for (const action of [write(5, 9), { type: 'make' } as const, write(1)])
+            for (const action of [write(5, 9), { type: 'make' } as const, write(1)]) {
               await storage.perform(action);
+            }
             await storage.close();
             await expectAllThere(storage, await storage.open());
           }

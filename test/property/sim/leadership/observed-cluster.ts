@@ -101,8 +101,9 @@ export class ObservedCluster extends LinkedCluster {
     node.logReadDelayMs = 0;
     await this.run(500);
     const status = node.running?.runtime?.raft.status();
-    if (status?.lastApplied !== 0 || status.commitIndex !== this.committed.length)
+    if (status?.lastApplied !== 0 || status.commitIndex !== this.committed.length) {
       throw new Error(`${node.id} is not replaying a complete log: ${JSON.stringify(status)}`);
+    }
   }
 
   override observe(seen: Observation): void {
@@ -110,8 +111,9 @@ export class ObservedCluster extends LinkedCluster {
     if (seen.type !== 'turned' || seen.status.role !== 'leader' || seen.status.term < this.#term) return;
     const { term, transferTarget } = seen.status;
     if (term > this.#term) this.newLeaders.push(nodeNameOf(seen.node));
-    if (transferTarget !== null && transferTarget !== this.#transferTarget)
+    if (transferTarget !== null && transferTarget !== this.#transferTarget) {
       this.transferTargets.push(nodeNameOf(transferTarget));
+    }
     this.#term = term;
     this.#transferTarget = transferTarget;
   }

@@ -33,8 +33,9 @@ forEachSeed((seed, size) => {
 
   test('a manual transfer rejects a replaying target, and chooses the ready follower by default', async () => {
     const { cluster, replaying, ready } = await startWithOneReadyFollower(seed, size);
-    for (const { id } of replaying)
+    for (const { id } of replaying) {
       expect(await cluster.transfer(id)).toMatchObject({ ok: false, code: 'TRANSFER_REJECTED' });
+    }
     await cluster.transfer(null);
     expect(cluster.newLeaders).toEqual([ready.id]);
   });

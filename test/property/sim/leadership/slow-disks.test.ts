@@ -14,8 +14,9 @@ function setAllFsyncDelays({ nodes }: ObservedCluster, delayMs: number): void {
 }
 
 async function runWithRandomStalls(cluster: ObservedCluster, forMs: number): Promise<void> {
-  for (const { disk } of cluster.nodes)
+  for (const { disk } of cluster.nodes) {
     disk.setFaults({ slowSyncPercent: 5, slowSyncMs: { minMs: 100, maxMs: 1_000 } });
+  }
   await cluster.runWithPuts(forMs);
 }
 

@@ -66,8 +66,9 @@ function forge(call: ClientOperation, log: readonly CommittedEntry[], entry: num
     as: kind,
     operation: { ...call, outcome: { type: 'ok', output: forged } },
   });
-  if (type === 'put' || type === 'delete' || type === 'increment')
+  if (type === 'put' || type === 'delete' || type === 'increment') {
     return as('kept out', { type: 'failure', revision, failure: { code: 'FENCED', current: null } });
+  }
   if (type !== 'failure' || output.failure.code !== 'FENCED') return null;
   const response = withoutFences(call.operation, log.slice(0, entry));
   return response.type === 'failure' ? null : as('done', response);
@@ -76,8 +77,9 @@ function forge(call: ClientOperation, log: readonly CommittedEntry[], entry: num
 /** Returns the response that the write would have got without fences, so that nothing else is wrong with it. */
 function withoutFences(operation: Operation, before: readonly CommittedEntry[]): OperationResponse {
   const machine = createStateMachine();
-  for (const { index, clusterTimeMs, requests, term } of before)
+  for (const { index, clusterTimeMs, requests, term } of before) {
     machine.apply(index, clusterTimeMs, requests, term);
+  }
   const { fence: _, ...free } = { fence: undefined, ...operation };
   const removals = ['a', 'c'].map(
     (prefix) => ({ type: 'fenceRemove', prefix: Buffer.from(prefix) }) as const,

@@ -105,8 +105,9 @@ function withEndsInSight(): StoreModel {
     },
     stepUnknown(state, input) {
       const { call } = input;
-      if (call.type === 'read' || call.operation.type !== 'leaseRevoke')
+      if (call.type === 'read' || call.operation.type !== 'leaseRevoke') {
         return model.stepUnknown(state, input);
+      }
       return state.leases.has(call.operation.id) ? withoutLease(state, call.operation.id) : null;
     },
   };

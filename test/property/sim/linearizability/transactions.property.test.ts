@@ -140,8 +140,9 @@ function forgeHistoricalRead(operation: ClientOperation): ClientOperation | null
   if (output.type !== 'txn') return null;
   const results = output.results.map((each): StepResult => {
     if (each.type !== 'historical') return each;
-    if (each.result.type === 'scan')
+    if (each.result.type === 'scan') {
       return { ...each, result: { ...each.result, count: each.result.count + 1 } };
+    }
     const records = each.result.records.map((found) => (found === null ? RECORD : null));
     return { ...each, result: { type: 'get', records } };
   });

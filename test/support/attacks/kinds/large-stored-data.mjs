@@ -50,8 +50,9 @@ export const attack = {
       operand: { type: 'version', number: 0 },
     });
     await send({ ...txn([WRITE]), when: times(128, compare) });
-    for (let at = 0; at < size.sessions; at += 1)
+    for (let at = 0; at < size.sessions; at += 1) {
       await send(txn([WRITE, { type: 'get', keys: times(5, LARGE) }]));
+    }
     await Promise.all(times(size.touches, 'large').map((key) => db.touch(key, { ttlMs: 60_000 })));
     await db.compact((await db.delete({ prefix: 'app/' })).revision + 1);
 

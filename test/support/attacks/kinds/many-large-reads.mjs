@@ -50,8 +50,9 @@ export const attack = {
     );
     clearInterval(pings);
     const left = bytes.filter((each) => each < size.reads * MIB).length;
-    if (left > 0)
+    if (left > 0) {
       throw new Error(`${left} of ${size.clients} clients did not receive their complete response`);
+    }
   },
 };
 

@@ -32,7 +32,8 @@ export const attack = {
       else others += 1;
     }
     await honest.close();
-    if (own < MIN_OPENED || others === 0)
+    if (own < MIN_OPENED || others === 0) {
       throw new Error(`the attacker has ${own} sessions, and others have ${others}`);
+    }
   },
 };

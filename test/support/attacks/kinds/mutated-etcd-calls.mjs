@@ -9,11 +9,12 @@ import { Random } from '../../random.mjs';
 
 /** @type {Record<string, import('../../../../src/etcd/protobuf/message.ts').MessageType<unknown>>} */
 const TYPES = {};
-for (const name of ['kv', 'lease', 'watch', 'lock'])
+for (const name of ['kv', 'lease', 'watch', 'lock']) {
   Object.assign(
     TYPES,
     await import(new URL(`../../../../dist/etcd/schema/${name}.js`, import.meta.url).href),
   );
+}
 
 const LANES = 4;
 const CALLS_EACH = 20;

@@ -27,8 +27,9 @@ export const attack = {
     const slow = await Promise.all(Array.from({ length: size.readers }, () => ask(localAddress)));
     for (const response of slow) response.on('error', () => {});
     const backup = await ask();
-    if (backup.statusCode !== 200)
+    if (backup.statusCode !== 200) {
       throw new Error(`another client's backup was rejected with status ${backup.statusCode}`);
+    }
     await once(backup.resume(), 'end');
     for (const response of slow) response.destroy();
   },

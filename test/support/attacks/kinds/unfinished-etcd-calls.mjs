@@ -13,8 +13,9 @@ export const attack = {
   small: { connections: 140, calls: 250, heads: 20 },
   async run({ leader, size, localAddress, signal }) {
     const at = { address: leader.client, localAddress, path: LOG_IN };
-    for (let count = 0; count < size.connections && !signal.aborted; count += 1)
+    for (let count = 0; count < size.connections && !signal.aborted; count += 1) {
       await beginCalls({ ...at, method: 'POST', count: size.calls });
+    }
     // Node.js ends the response to a HEAD request by itself, before the node can answer.
     await beginCalls({ ...at, method: 'HEAD', count: size.heads, body: withPrefix(Buffer.alloc(1_500_000)) });
     await pause(LINGER_MS);

@@ -26,9 +26,11 @@ export async function finalChecks(deployment: Deployment, results: Results): Pro
 
   const restored = await restore(deployment);
   const different = [...records, ...restored].filter((each) => records.has(each) !== restored.has(each));
-  if (different.length > 0)
+  if (different.length > 0) {
     results.violation('restore', `${different.length} records differ, such as ${different[0]}`);
-  else results.note(`restored from the archive: ${records.size} equal records at revision ${revision}`);
+  } else {
+    results.note(`restored from the archive: ${records.size} equal records at revision ${revision}`);
+  }
 }
 
 async function stop(running: SupervisedProcess): Promise<void> {
@@ -68,8 +70,9 @@ async function recordsOf(db: Db): Promise<ReadonlySet<string>> {
   const records = new Set<string>();
   for await (const entry of db.scan({ prefix: '', includeInternal: true })) {
     const { key, createRevision, modRevision, version, lease, remainingMs } = entry;
-    if (!lease && remainingMs === undefined)
+    if (!lease && remainingMs === undefined) {
       records.add([key, entry.text(), createRevision, modRevision, version].join());
+    }
   }
   return records;
 }

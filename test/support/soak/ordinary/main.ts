@@ -38,8 +38,9 @@ async function observe(deployment: Deployment, signal: AbortSignal): Promise<voi
   for (let count = 0; !signal.aborted; count += 1) {
     await sample(deployment, results);
     saveLogs(deployment);
-    for (const { id, alive } of [...deployment.programs, deployment.archive])
+    for (const { id, alive } of [...deployment.programs, deployment.archive]) {
       if (!alive) results.violation(id, `ended; see ${id}.log`);
+    }
     results.checkProgress();
     if (count % SAMPLES_PER_REPORT === 0) results.write('not finished');
     await sleep(SAMPLE_EVERY_MS);
@@ -48,6 +49,7 @@ async function observe(deployment: Deployment, signal: AbortSignal): Promise<voi
 
 function saveLogs({ cluster, programs, archive }: Deployment): void {
   for (const each of [...cluster.nodes, ...programs]) results.saveLog(each);
-  for (const line of results.saveLog(archive))
+  for (const line of results.saveLog(archive)) {
     if (/COMPACTED|\bgap\b/u.test(line)) results.violation(archive.id, line);
+  }
 }

@@ -54,8 +54,9 @@ export function evaluate(
   const { slack, cycles } = RESOURCES[resource];
   const stays = (of: typeof peakOf) => of(last) <= of(middle) * (1 + NOISE_SHARE) + slack;
   if (stays(medianOf) || (cycles && stays(peakOf))) return { ...figures, verdict: 'level' };
-  if (last.every(({ value, bound }) => bound !== undefined && value <= bound))
+  if (last.every(({ value, bound }) => bound !== undefined && value <= bound)) {
     return { ...figures, verdict: 'within the bound' };
+  }
   // The median of the middle third is that of a full history only if it was full well before half-time.
   const isSettled = historyFullAtMs !== null && historyFullAtMs <= 0.4 * durationMs;
   const areConnectionsOpen = resource === 'descriptors' && durationMs / 3 >= WARM_UP_MS;

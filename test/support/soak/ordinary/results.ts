@@ -63,8 +63,9 @@ export class Results {
 
   /** Names activities that must go on for the whole run. */
   expect(activities: readonly string[]): void {
-    for (const name of activities)
+    for (const name of activities) {
       this.#activities.set(name, { count: 0, lastAtMs: this.nowMs, longestPauseMs: 0 });
+    }
   }
 
   idleSince(atMs: number): readonly string[] {
@@ -72,8 +73,9 @@ export class Results {
   }
 
   checkProgress(): void {
-    for (const name of this.idleSince(this.nowMs - MAX_PAUSE_MS))
+    for (const name of this.idleSince(this.nowMs - MAX_PAUSE_MS)) {
       this.violation(name, `none for ${MAX_PAUSE_MS / 1_000} s`);
+    }
   }
 
   receive(program: string, message: ProgramMessage): void {
@@ -164,12 +166,14 @@ export class Results {
   /** Checks the resources, prints the report, and returns true if the run has passed. */
   finish(): boolean {
     for (const { process, resource, verdict } of this.#evaluated()) {
-      if (verdict === 'grows' || (verdict === 'undecided' && this.options.durationMs >= DECISIVE_MS))
+      if (verdict === 'grows' || (verdict === 'undecided' && this.options.durationMs >= DECISIVE_MS)) {
         this.violation(`${resource} of ${process}`, verdict);
+      }
     }
     if (!this.#series.has('disk n1')) this.violation('samples', 'n1 has none');
-    if (2 * this.faults.filter(({ isShown }) => isShown).length < this.faults.length)
+    if (2 * this.faults.filter(({ isShown }) => isShown).length < this.faults.length) {
       this.violation('faults', 'most had no effect');
+    }
     const hasPassed = this.#violations.size === 0;
     process.stdout.write(`\n${this.write(hasPassed ? 'passed' : 'FAILED')}\n\n`);
     this.note(`${hasPassed ? 'passed' : 'FAILED'}; results in ${this.options.out}`);

@@ -90,8 +90,9 @@ async function play(
   // A node that was told to crash at a sync may not have reached it, or may be ending right now.
   for (const node of mayEnd) if (node.alive) await node.kill9();
   for (const node of cluster.nodes.filter(({ alive }) => !alive)) {
-    if (!mayEnd.includes(node) || (node.proof.exitCode ?? 0) !== 0)
+    if (!mayEnd.includes(node) || (node.proof.exitCode ?? 0) !== 0) {
       results.violation(node.id, `ended with ${JSON.stringify(await node.exit)}`);
+    }
     node.launch();
   }
   await allServe(cluster.nodes);

@@ -35,8 +35,9 @@ async function leftovers(db: Db): Promise<readonly string[]> {
 
 async function deadLettersOf(queue: Queue): Promise<unknown[]> {
   const found = [];
-  for await (const { entry, attempts, error } of queue.deadLetters())
+  for await (const { entry, attempts, error } of queue.deadLetters()) {
     found.push([entry.text(), attempts, error]);
+  }
   return found;
 }
 
@@ -577,8 +578,9 @@ test('remove applies the deduplication rule of the status that the job has when 
     let transactions = 0;
     store.beforeWrite = ({ type }) => {
       if (type === 'txn') transactions += 1;
-      if (transactions === 2)
+      if (transactions === 2) {
         store.apply({ type: 'queueRetry', key: Buffer.from('~queue/mails#'), job: stored });
+      }
     };
     expect(await queue.remove(id)).toBe(true);
     expect(await leftovers(db)).toEqual([]);

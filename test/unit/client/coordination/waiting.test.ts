@@ -74,8 +74,9 @@ test.each([{}, { retry: false, sessions: false }])(
       message: expect.stringMatching(/^lock "c": /u),
     });
     endOutage();
-    for await (const { events } of other.watch({ prefix: '~lock/a#' }, { from: 'snapshot' }))
+    for await (const { events } of other.watch({ prefix: '~lock/a#' }, { from: 'snapshot' })) {
       if (events.some(({ type, key }) => type === 'put' && !before.includes(key))) break;
+    }
     expect(await other.count({ prefix: '~lock/a#' })).toBe(2);
     await held.release();
     await (await waits).release();

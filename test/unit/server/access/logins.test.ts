@@ -41,8 +41,9 @@ test('a login token works on any node until the password is set again', () => {
 
 test('a login token cannot be given another user or expiry', () => {
   const token = createLoginToken('app', key, 0);
-  for (const forged of [token.replace('.YXBw.', '.cm9vdA.'), token.replace('.0.', '.9999999.')])
+  for (const forged of [token.replace('.YXBw.', '.cm9vdA.'), token.replace('.0.', '.9999999.')]) {
     expect(new LoginTokens().check(forged, rulesWith(key.hash))).toBeNull();
+  }
 });
 
 test('after too many wrong passwords even the correct one waits, but only for that address', {

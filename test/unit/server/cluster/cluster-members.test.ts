@@ -136,8 +136,9 @@ test('if two members reach a third at different addresses, its address in the lo
     [n1, '10.0.0.9:7401'],
     [n2, '192.168.0.9:7401'],
   ]);
-  for (const [node, address] of reached)
+  for (const [node, address] of reached) {
     node.members.respondToJoin({ ...QUESTION, address }, null, node.links);
+  }
   for (let round = 0; round < 10; round += 1) {
     for (const [node, reachedAt] of reached) {
       for (const { address } of node.members.movedMemberJoinRequests(() => reachedAt)) {

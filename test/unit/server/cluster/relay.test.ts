@@ -52,8 +52,9 @@ test('a node relays the report of a connected peer, and of no other name or addr
   const { ask, deliver } = twoNodes();
   expect(await deliver(ask())).toMatchObject({ id: 'n2' });
   expect(await ask('node=n1')).toMatchObject({ id: 'n1' });
-  for (const node of ['n3', '127.0.0.1:80', ''])
+  for (const node of ['n3', '127.0.0.1:80', '']) {
     expect(await ask(`node=${node}`)).toMatchObject({ code: 'UNAVAILABLE' });
+  }
 });
 
 test.for(['nearRules', 'farRules'])(

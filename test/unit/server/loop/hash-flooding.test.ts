@@ -98,8 +98,9 @@ test('watches whose ids collide in the hash of V8 are as fast as others', () => 
     const table = new WatchTable();
     const numbers = ids.map(Number);
     for (const id of numbers) table.add(Object({ connection: 1, id }));
-    for (let round = 0; round < 20; round += 1)
+    for (let round = 0; round < 20; round += 1) {
       expect(numbers.every((id) => table.find(1, id)?.id === id)).toBe(true);
+    }
   });
   expect(ratio).toBeLessThan(5);
 });

@@ -15,8 +15,9 @@ function mostKeysPerTurn(keyBytes: number): number {
       const before = fixture.machine.keyCount;
       isBusy = fixture.loop.turn(NOW) <= NOW || fixture.writes.length > 0;
       most = Math.max(most, fixture.machine.keyCount - before);
-      for (const { seq } of fixture.writes.splice(0))
+      for (const { seq } of fixture.writes.splice(0)) {
         fixture.loop.step({ type: 'persisted', through: seq }, NOW);
+      }
     }
   };
   settle();

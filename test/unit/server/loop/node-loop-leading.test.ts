@@ -75,8 +75,9 @@ describe('a leader', () => {
       query: { type: 'get', keys: [Uint8Array.of(1)] },
     } as const;
     fixture.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
-    for (let id = 1; id <= 700; id += 1)
+    for (let id = 1; id <= 700; id += 1) {
       fixture.receiveFromClient({ type: 'read', id, level: 'local', ...at }, 610);
+    }
     for (let now = 650; now <= 1_950; now += 50) fixture.acknowledge(1, now);
     expect(fixture.responses()).toHaveLength(700);
     fixture.loop.step({ type: 'clientSlow', connection: 1, isSlow: false }, 1_960);

@@ -69,8 +69,9 @@ async function sent(
 async function keysOf(query: string): Promise<unknown> {
   const response = await call('GET', `?${query}`);
   const page: unknown = JSON.parse(response.text);
-  if (typeof page !== 'object' || page === null || !('records' in page) || !Array.isArray(page.records))
+  if (typeof page !== 'object' || page === null || !('records' in page) || !Array.isArray(page.records)) {
     return response.text;
+  }
   return { ...page, records: page.records.map((record: { readonly key: string }) => record.key) };
 }
 

@@ -68,8 +68,9 @@ describe('a lane', () => {
   it('runs urgent tasks first, but gives them only half of the time of their principal', () => {
     const fixture = new LaneFixture();
     for (let count = 0; count < 100; count += 1) fixture.lane.add(fixture.task('a old', 200));
-    for (let count = 0; count < 2_000; count += 1)
+    for (let count = 0; count < 2_000; count += 1) {
       fixture.lane.add(fixture.task('a new', 200, 'done'), 'urgent');
+    }
     fixture.turns(100);
     expect(Object.keys(fixture.spentUs)).toEqual(['a new', 'a old']);
     expect(fixture.ratio('a new', 'a old')).toBeCloseTo(1, 1);
@@ -119,8 +120,9 @@ describe('a memory budget', () => {
       const accounts = principals.map((principal) => ({ principal, account: budget.open(principal) }));
       for (let round = 0; round < 1_000; round += 1) {
         for (const { principal, account } of accounts) {
-          if (budget.exceededLimit(principal, account.weight, 1_000) === null)
+          if (budget.exceededLimit(principal, account.weight, 1_000) === null) {
             budget.reserve(account, account.weight);
+          }
         }
       }
       expect(accounts.map(({ account }) => account.bytes)).toEqual(bytes);

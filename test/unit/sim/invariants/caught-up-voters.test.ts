@@ -20,8 +20,9 @@ function promotedWith(log: string): () => void {
     shadows.observe(observation);
     invariant.observe(observation, nowMs);
   };
-  for (const observation of new History().starts('n4').stores('n4', { log }).observations)
+  for (const observation of new History().starts('n4').stores('n4', { log }).observations) {
     see(observation, 0);
+  }
   const [turn] = new History().leads('n1', 1, { committed: 3, last: '3@1' }).observations;
   if (turn?.type !== 'turned') throw new Error('a turn');
   const learning = { ...turn, status: { ...turn.status, membership: LEARNING } };

@@ -24,8 +24,9 @@ const stores = (own: string): History =>
 /** n1 and n2 have applied different entries at index 2. */
 function forked(): History {
   const history = new History();
-  for (const node of ['n1#1', 'n2#1', 'n3#1'])
+  for (const node of ['n1#1', 'n2#1', 'n3#1']) {
     history.opens(node, node, 'c').starts(node).restores(node, '0@0').applies(node, '1@1');
+  }
   return history.applies('n1#1', '2@1=x').applies('n2#1', '2@2=y 3@2');
 }
 

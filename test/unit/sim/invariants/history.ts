@@ -54,8 +54,9 @@ export class History {
     const entries = logOf(found.log ?? '');
     const last = entries[entries.length - 1];
     const terms: TermRun[] = [];
-    for (const { index, term } of entries)
+    for (const { index, term } of entries) {
       if (term !== terms.at(-1)?.term) terms.push({ from: index, term, id: 0 });
+    }
     const recovered: DurableState = {
       hardState: { term: found.term ?? 0, votedFor: idOf(found.vote) },
       base,

@@ -146,8 +146,9 @@ test('sent data counts as buffered until the socket buffer accepts it, and then 
   const socket = await fixture.connected();
   fixture.conditions.setBlocked([A_TO_B]);
   const told: string[] = [];
-  for (const name of ['first', 'second', 'third'])
+  for (const name of ['first', 'second', 'third']) {
     socket.send(new Uint8Array(200 * KIB), () => told.push(name));
+  }
   await fixture.pass(1_000);
   expect([socket.bufferedAmount, ...told]).toEqual([(3 * 200 - 256) * KIB, 'first']);
   fixture.conditions.setBlocked([]);

@@ -11,8 +11,9 @@ const held = new InvariantViolation('another invariant', null, 0, 'of no matter'
 function breaksWith(...indexes: readonly number[]) {
   return async (tried: RunPlan): Promise<void> => {
     const needed = indexes.map((place) => plan.faults[place]);
-    if (needed.every((fault) => fault !== undefined && tried.faults.includes(fault)))
+    if (needed.every((fault) => fault !== undefined && tried.faults.includes(fault))) {
       throw new InvariantViolation('the invariant', null, 0, 'it was broken');
+    }
     return await Promise.resolve();
   };
 }

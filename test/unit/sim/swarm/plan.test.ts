@@ -53,8 +53,9 @@ describe('a simulation plan', () => {
 
   test('that is restricted to certain kinds of faults contains no other kinds', () => {
     for (const seed of SEEDS) {
-      for (const { spec } of generatePlan(seed, { kinds: ['crash', 'ring'] }).faults)
+      for (const { spec } of generatePlan(seed, { kinds: ['crash', 'ring'] }).faults) {
         expect(['crash', 'ring']).toContain(spec.kind);
+      }
     }
   });
 
@@ -86,10 +87,11 @@ describe('a simulation plan', () => {
 
   test('has spare nodes exactly if it has membership changes', () => {
     const plans = SEEDS.map((seed) => generatePlan(seed));
-    for (const plan of plans)
+    for (const plan of plans) {
       expect(plan.spares > 0).toBe(
         kindsOf([plan]).some((kind) => ['other members', 'growth'].includes(kind)),
       );
+    }
     expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.5 * SEEDS.length);
   });
 
@@ -151,8 +153,9 @@ describe('impaired nodes', () => {
     const stalling = { ...stuck, cycle: { stuckMs: 1_500, everyMs: 2_000 } };
     const bounded = [[], [slow], [stalling], [slow, stalling]];
     expect(bounded.map((specs) => maxWriteMs(specs))).toEqual([3, 2_000, 1_503, 3_500]);
-    for (const specs of [[stuck], [stalling, stalling], [slow, { kind: 'sleep', target: 0 } as const]])
+    for (const specs of [[stuck], [stalling, stalling], [slow, { kind: 'sleep', target: 0 } as const]]) {
       expect(maxWriteMs(specs)).toBe(Infinity);
+    }
   });
 });
 

@@ -85,8 +85,9 @@ test('a principal that floods the audit log loses only its own writes, and the a
   const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
   const keys = ['x'.repeat(8_000)];
-  for (let count = 0; count < 2_000; count += 1)
+  for (let count = 0; count < 2_000; count += 1) {
     trail.write({ audit: 'write', principal: 'user:flood', keys });
+  }
   const { dropped } = trail;
   trail.write({ audit: 'admin', principal: 'user:flood', keys });
   trail.write({ audit: 'write', principal: 'user:other', keys });

@@ -26,8 +26,9 @@ function names({ voters }: Genesis, id: string, incarnation: string): boolean {
 /** A directory stores a record only if the record names this directory. */
 function recordsNameTheirDirectory(world: World): void {
   for (const { id, disk } of world.places.values()) {
-    if (disk.genesis !== null && !names(disk.genesis, id, disk.incarnation))
+    if (disk.genesis !== null && !names(disk.genesis, id, disk.incarnation)) {
       throw new Error(`${id} is not in its own`);
+    }
   }
 }
 

@@ -226,8 +226,9 @@ export class World {
       case 'objected':
         break;
       case 'bootstrapped':
-        if (place.disk.genesis?.clusterId !== action.genesis.clusterId)
+        if (place.disk.genesis?.clusterId !== action.genesis.clusterId) {
           throw new Error('votes before it is durable');
+        }
         break;
       case 'reject':
         this.rejections.push(action.code);
@@ -299,8 +300,9 @@ export class World {
     if (
       end.hello !== null &&
       (message.type === 'initPoll' || message.type === 'initResponse' || message.type === 'initAgreed')
-    )
+    ) {
       this.#feed(place, { type: 'initMessage', from: end.hello.nodeId, message, uptimeMs: 0 });
+    }
     if (message.type === 'genesis' && end.hello !== null) {
       this.#feed(place, { type: 'genesis', from: end.hello.nodeId, genesis: message.genesis });
     }

@@ -65,6 +65,7 @@ test('a member can be removed only if its zone keeps enough members', () => {
   expect(() => checkRemoval('n2', placement, MEMBERS)).toThrow(
     'too few members for the placement policy a=2',
   );
-  for (const name of ['n3', 'n4', 'n6', 'invited'])
+  for (const name of ['n3', 'n4', 'n6', 'invited']) {
     expect(() => checkRemoval(name, placement, MEMBERS)).not.toThrow();
+  }
 });

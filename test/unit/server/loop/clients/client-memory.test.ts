@@ -111,10 +111,11 @@ test.each([
   const fixture = new MemoryFixture();
   fixture.client('honest', bytes, use);
   fixture.clock.advance(1_000);
-  for (let count = 0; count < 100; count += 1)
+  for (let count = 0; count < 100; count += 1) {
     fixture.memory.setRequestBytes(
       fixture.memory.open(null, () => void fixture.disconnected.push('anonymous'), 'requests'),
       1,
     );
+  }
   expect(new Set(fixture.disconnected)).toEqual(new Set(['anonymous']));
 });

@@ -142,8 +142,9 @@ test.each([40, 2])(
         20,
       );
       fixture.loop.turn(20);
-      for (const { seq } of fixture.writes.splice(0))
+      for (const { seq } of fixture.writes.splice(0)) {
         fixture.loop.step({ type: 'persisted', through: seq }, 20);
+      }
     }
     expect(fixture.machine.history.eventCount).toBeLessThanOrEqual(4 * puts.length);
   },

@@ -402,8 +402,9 @@ it('renewals are combined in one entry every 50 ms, and each is acknowledged whe
 it('a session without renewals expires automatically', () => {
   const node = new Node();
   const opened = node.responseTo(node.ask({ type: 'sessionOpen', ttlMs: 500 }));
-  if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen')
+  if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen') {
     throw new Error('no session');
+  }
   const { session } = opened.response;
   const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
   const write = (id: number, sequence: number): void => {

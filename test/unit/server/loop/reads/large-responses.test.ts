@@ -42,8 +42,9 @@ test.each<{ what: string; telling: (key: string) => Operation }>([
       fixture.acknowledge(fixture.lastSent, 610);
     }
     fixture.toClient.length = 0;
-    for (let key = 0; key < KEYS; key += 1)
+    for (let key = 0; key < KEYS; key += 1) {
       fixture.receiveFromClient(write(101 + key, telling(`key ${key}`)), 620);
+    }
     fixture.settle(620);
     fixture.acknowledge(fixture.lastSent, 621);
     for (let turn = 1; turn <= 2 * KEYS; turn += 1) {

@@ -88,8 +88,9 @@ describe('a read with bounded staleness on a follower', () => {
       const from = Math.max(41, 10 + boundMs);
       fixture.receiveFromClient(bounded(2, boundMs), from);
       let now = from;
-      for (let wakeAt = fixture.settle(now); fixture.responses().length < 2; wakeAt = fixture.settle(now))
+      for (let wakeAt = fixture.settle(now); fixture.responses().length < 2; wakeAt = fixture.settle(now)) {
         now = wakeAt;
+      }
       expect(fixture.responses().at(-1)).toMatchObject({ code: 'TOO_STALE' });
       expect(now - from).toBeLessThanOrEqual(50);
     }

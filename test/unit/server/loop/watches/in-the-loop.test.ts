@@ -43,8 +43,9 @@ function write(id: number, operation: Operation): ClientMessage {
 
 /** Runs the steps one after the other, with all work that results from them. */
 function settled(fixture: LoopFixture, now: number, ...operations: readonly Operation[]): void {
-  for (const [at, operation] of operations.entries())
+  for (const [at, operation] of operations.entries()) {
     fixture.receiveFromClient(write(at + 1, operation), now);
+  }
   while (fixture.settle(now) <= now);
 }
 

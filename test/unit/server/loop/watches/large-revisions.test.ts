@@ -107,8 +107,9 @@ test('a large revision is read in parts, once for all watches that are up to dat
   expect(fixture.sent).toEqual([]);
   fixture.watch(7, { from: from + 1 });
   expect(fixture.settle()).toBe(1);
-  for (const id of [1, 2, 3, 4, 5])
+  for (const id of [1, 2, 3, 4, 5]) {
     expect(fixture.takeMessages(id)).toEqual([`${from}: delete kkk1000${id}`]);
+  }
   expect(fixture.takeMessages(6)).toEqual([`${from + 1}: put z=`]);
   expect(fixture.takeMessages(7)).toEqual([`through ${from}`, `${from + 1}: put z=`]);
 });

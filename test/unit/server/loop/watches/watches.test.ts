@@ -154,8 +154,9 @@ describe('a change for many watches', () => {
     const first = fixture.sent.filter(({ message }) => message.type === 'events').length;
     expect(first).toBeLessThan(20);
     fixture.settle();
-    for (let id = 1; id <= 40; id += 1)
+    for (let id = 1; id <= 40; id += 1) {
       expect(fixture.takeMessages(id, id)).toEqual(['2: put a=xxxxxxxxxx', '3: put b=1']);
+    }
   });
 });
 
@@ -271,8 +272,9 @@ describe('a node', () => {
   it('removes the watches of many closed connections over several turns', () => {
     const fixture = new WatchFixture();
     const connections = [1, 2, 3];
-    for (const connection of connections)
+    for (const connection of connections) {
       for (let id = 1; id <= 800; id += 1) fixture.watch(id, {}, connection);
+    }
     for (const connection of connections) fixture.watches.closeConnection(connection);
     expect([fixture.watches.count, fixture.wakeAt]).toEqual([1_400, 0]);
     fixture.turn();

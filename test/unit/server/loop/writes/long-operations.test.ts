@@ -82,8 +82,9 @@ test('a renewal of many leases uses up the work limit of a turn, so later reques
 
 test('on full disks, an increment does not force a running deletion of many keys to finish in one turn', () => {
   const fixture = fixtureWithKeys();
-  for (const peer of [N2, asMemberId('n3')])
+  for (const peer of [N2, asMemberId('n3')]) {
     fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: true }, 611, peer);
+  }
   fixture.settle(611);
   fixture.receiveFromClient(write(101, remove(ALL)), 620);
   fixture.settle(620);

@@ -151,8 +151,9 @@ describe('a node whose disk is nearly full', () => {
 });
 
 function runMinutes(one: Watched, minutes: number, freeBytesAt: (minute: number) => number): void {
-  for (let minute = 1; minute <= minutes; minute++)
+  for (let minute = 1; minute <= minutes; minute++) {
     one.lookAt(...Array.from({ length: 60 }, () => freeBytesAt(minute)));
+  }
 }
 
 describe('the forecast', () => {

@@ -54,10 +54,12 @@ function shortLeaderOfFive(): LoopFixture {
   for (const peer of [N2, N3]) fixture.loop.step({ type: 'peerUp', peer, client: '' }, 600);
   fixture.settle(600);
   const response = { to: N1, term: 1, granted: true };
-  for (const from of [N2, N3])
+  for (const from of [N2, N3]) {
     fixture.receiveRaft({ type: 'preVoteResponse', from, ...response, ahead: null }, 600);
-  for (const from of [N2, N3])
+  }
+  for (const from of [N2, N3]) {
     fixture.receiveRaft({ type: 'voteResponse', from, ...response, clusterTime: null }, 600);
+  }
   fixture.acknowledge(1, 600);
   says(fixture, N2, true, 610);
   looks(fixture, true, 610);

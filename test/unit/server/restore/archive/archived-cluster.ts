@@ -109,8 +109,9 @@ export class ArchivedCluster {
     const { index, termId } = this.log.positionAt(entries.length);
     const capture = machine.capture();
     const chunks: Uint8Array[] = [];
-    for (const chunk of encodeChunks(capture.pages(), 1_024))
+    for (const chunk of encodeChunks(capture.pages(), 1_024)) {
       if (chunk !== null) chunks.push(Buffer.from(chunk));
+    }
     capture.release();
     const facts = { clusterId, revision: machine.revision, digest: machine.digest(), bytes: 1, chunks: [] };
     const terms = [{ from: 1, term: 1, id: termId }];

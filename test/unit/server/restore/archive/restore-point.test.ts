@@ -54,8 +54,9 @@ test('a restore to a time has what the job had received by then, although a newe
   expect(await cluster.restore(at(afterA + 999))).toBe('a');
   expect(await cluster.restore(at(cluster.nowMs - 1))).toBe('a b c');
   expect(await cluster.restore(at(cluster.nowMs))).toBe('a b c d');
-  for (const outside of [0, cluster.nowMs + 1])
+  for (const outside of [0, cluster.nowMs + 1]) {
     await expect(cluster.restore(at(outside))).rejects.toMatchObject(REJECTED);
+  }
 });
 
 test('a clock that is set back neither breaks the archive nor adds later writes to a restore', async () => {
@@ -86,8 +87,9 @@ test('every flipped bit and every truncation of a closed log file is detected, a
       cluster.dir.files.set(name, corrupt);
       expect((await cluster.verify()).corruption, `byte ${offset}`).toHaveLength(1);
       if (offset % 5 !== 0) continue;
-      for (const target of [3, END])
+      for (const target of [3, END]) {
         expect(['a b', 'CORRUPT']).toContain(await cluster.restore(target).catch(({ code }) => code));
+      }
     }
   }
 });
@@ -147,8 +149,9 @@ test('a directory with two clusters is restored only by a choice', async () => {
   cluster.log = new LogOfCluster('b'.repeat(32));
   await cluster.run(2);
   await cluster.archiveInFile('new');
-  for (const target of [END, at(cluster.nowMs)])
+  for (const target of [END, at(cluster.nowMs)]) {
     await expect(cluster.restore(target)).rejects.toThrow('the histories of 2 clusters');
+  }
   const restore = (digit: string): Promise<string> => cluster.restore(END, undefined, digit.repeat(32));
   expect([await restore('a'), await restore('b')]).toEqual(['old', 'new']);
   await expect(restore('c')).rejects.toMatchObject(REJECTED);

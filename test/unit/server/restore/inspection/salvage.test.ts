@@ -39,8 +39,9 @@ async function snapshotAt(directory: DataDirectory, index: number, term: number)
   while (store.machine.appliedIndex < index) store.run();
   const writer = directory.snapshots.begin(idAt(index));
   const capture = store.machine.capture();
-  for (const chunk of encodeChunks(capture.pages(), directory.snapshots.chunkBytes))
+  for (const chunk of encodeChunks(capture.pages(), directory.snapshots.chunkBytes)) {
     if (chunk !== null) await writeChunk(writer, chunk);
+  }
   const { revision, digest, clusterTimeMs } = capture;
   await writer.finish({ ...metadataAt({ index, term }), revision, digest, clusterTimeMs });
   capture.release();
