@@ -5,9 +5,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
+
+import { plainExports } from './test/support/plain-exports.ts';
 import { Reporter } from './test/support/suite/reporter.mjs';
 import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
-import { plainExports } from './test/support/plain-exports.ts';
 
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
 const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? (process.platform === 'linux' ? [] : ['linux']);

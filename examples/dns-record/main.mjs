@@ -6,10 +6,10 @@ import { fileURLToPath } from 'node:url';
 
 import { findProgram } from '../../test/support/engine/system-packages.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { freePorts } from '../../test/support/harness/free-ports.mjs';
 import { MAIN } from '../../test/support/harness/local-node.mjs';
 import { ProcessGroup } from '../../test/support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../test/support/harness/supervised-process.mjs';
-import { freePorts } from '../../test/support/harness/free-ports.mjs';
 import { waitFor } from '../../test/support/harness/wait-for.mjs';
 
 const NAME = 'db.example.test';

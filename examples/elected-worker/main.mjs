@@ -1,5 +1,4 @@
 import { setTimeout } from 'node:timers/promises';
-
 import { connect } from 'quorate';
 
 const db = await connect(process.argv[2]);

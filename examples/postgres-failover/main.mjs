@@ -1,10 +1,9 @@
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-
 import { connect } from 'quorate';
 
-import { median } from '../../test/support/trials/figures.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
+import { median } from '../../test/support/trials/figures.mjs';
 import { Deployment } from './deployment.mjs';
 import { Writer } from './writer.mjs';
 

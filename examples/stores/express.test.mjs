@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import { connect, json } from 'quorate';

@@ -1,8 +1,8 @@
 /** Runs hold-address.sh on three hosts in network namespaces, makes its holder fail, and checks the result. See README.md. */
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { symlink } from 'node:fs/promises';
 import { createServer, get } from 'node:http';
-import { once } from 'node:events';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';

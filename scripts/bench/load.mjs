@@ -42,8 +42,8 @@ import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 
 import { percentile } from '../../test/support/trials/figures.mjs';
-import { WatchLoad, stamped } from './watch-load.mjs';
 import { keyChooser, keyOf } from './keys.mjs';
+import { stamped, WatchLoad } from './watch-load.mjs';
 
 /**
  * Loaded on demand, so that a driver's cost does not affect the others. @type {Readonly<Record<string, () => Promise<{

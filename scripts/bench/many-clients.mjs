@@ -9,7 +9,6 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-
 import { connect } from 'quorate';
 
 import { Cluster } from '../../test/support/harness/cluster.mjs';

@@ -13,7 +13,7 @@ import { etcdGenerator } from './contenders/etcd.mjs';
 import { CONTENDERS, contenderNamed, contendersOfEtcd, quorateIn } from './contenders/list.mjs';
 import { measure } from './measure.mjs';
 import { publish, RESULTS_FILE } from './publish.mjs';
-import { utilization, report } from './report.mjs';
+import { report, utilization } from './report.mjs';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 
 /**

@@ -16,11 +16,11 @@ import { parseArgs, promisify } from 'node:util';
 
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { MAIN } from '../../test/support/harness/local-node.mjs';
-import { figure, percentile } from '../../test/support/trials/figures.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { MemoryLimit } from '../../test/support/harness/memory-limit.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
+import { figure, percentile } from '../../test/support/trials/figures.mjs';
 import { keyOf, putsPerTxn } from './keys.mjs';
-import { cpuBetween, diskMib, resetPeakRss, peakRssMib, readCpu } from './processes.mjs';
+import { cpuBetween, diskMib, peakRssMib, readCpu, resetPeakRss } from './processes.mjs';
 
 /** @typedef {import('../../test/support/harness/local-node.mjs').LocalNode} LocalNode */
 

@@ -1,7 +1,6 @@
 /** Builds bundles that carry the licenses of the packages in them. Those licenses require that the text comes with the code. */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-
 import { build } from 'esbuild';
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');

@@ -9,7 +9,6 @@ import { execFileSync } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { transform } from 'esbuild';
 
 import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';

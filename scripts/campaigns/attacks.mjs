@@ -14,10 +14,10 @@ import { parseArgs } from 'node:util';
 import {
   attackNamed,
   attackNames,
-  violationsOf,
   missesOf,
   runAnonymously,
   runAttack,
+  violationsOf,
 } from '../../test/support/attacks/attack.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 
 import { MUTANTS } from '../../test/sim/mutants/mutants.mjs';
 import { Build } from '../../test/support/mutation/build.mjs';
-import { MutationRunner, lineOf, summaryOf } from '../../test/support/mutation/mutation-runner.mjs';
+import { lineOf, MutationRunner, summaryOf } from '../../test/support/mutation/mutation-runner.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 
 /** @typedef {import('../../test/support/mutation/mutation-runner.mjs').Result} Result */

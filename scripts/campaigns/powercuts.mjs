@@ -18,10 +18,10 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
+import { numberOf } from '../../test/support/number-of.mjs';
 import { MachineRoom } from '../../test/support/powercuts/disks.mjs';
 import { PowerCutsUnsupported, provideDiskTools } from '../../test/support/powercuts/missing.mjs';
 import { runPowerCuts } from '../../test/support/powercuts/run-power-cuts.mjs';
-import { numberOf } from '../../test/support/number-of.mjs';
 
 /** @typedef {import('../../test/support/powercuts/run-power-cuts.mjs').Verdict} Verdict */
 

@@ -2,7 +2,6 @@
 import { mkdir } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-
 import { chromium } from 'playwright-core';
 import { connect } from 'quorate';
 

@@ -7,10 +7,10 @@ import { randomUUID } from 'node:crypto';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { imageId, ensureBaseImage } from '../../test/support/engine/base-image.mjs';
+import { ensureBaseImage, imageId } from '../../test/support/engine/base-image.mjs';
+import { LABEL } from '../../test/support/engine/cleanup.mjs';
 import { attempt, run } from '../../test/support/engine/command.mjs';
 import { withEngine } from '../../test/support/engine/engine.mjs';
-import { LABEL } from '../../test/support/engine/cleanup.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.mjs';
 import { builtLevel } from '../../test/support/versions/format-tables.mjs';

@@ -3,7 +3,6 @@
  * the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.mjs node THIS_FILE` provides it.
  */
 import { fileURLToPath } from 'node:url';
-
 import { chromium } from 'playwright-core';
 
 import { run } from '../../test/support/engine/command.mjs';

@@ -1,5 +1,6 @@
 /** A node's recent events and connected clients. */
 import * as v from 'valibot';
+
 import type { ErrorCode } from '../wire/errors.ts';
 import { fields, list, oneOf } from './json.ts';
 

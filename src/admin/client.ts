@@ -1,20 +1,21 @@
 /** Calls the routes of the table: chooses the node, repeats the request, and makes the error. */
 import * as v from 'valibot';
+
 import { globalTimers, sleep, sleepUnlessAborted } from '../base/wait.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import {
-  responseTimeoutError,
   malformedResponseError,
-  responseError,
-  unreachableError,
   requestFailureKind,
+  responseError,
+  responseTimeoutError,
+  unreachableError,
   withOutcome,
 } from './failures.ts';
 import { formatQuery, MAX_TIMEOUT_MS, type ParamsInput } from './params.ts';
-import { routeGroupOf, isMutation, type Route } from './route.ts';
+import { isMutation, type Route, routeGroupOf } from './route.ts';
 import { type ResponseOf, ROUTES, type RouteName, type Routes } from './routes.ts';
 import type { NodeStatus } from './status.ts';
 

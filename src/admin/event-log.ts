@@ -1,5 +1,6 @@
 /** The records of drills, failovers and backups. */
 import * as v from 'valibot';
+
 import { fields, list } from './json.ts';
 
 const clientImpactSchema = v.object({

@@ -1,5 +1,6 @@
 /** Makes the error of a request from a node's response, or from the lack of one. */
 import * as v from 'valibot';
+
 import {
   type ErrorCode,
   type ErrorDetails,

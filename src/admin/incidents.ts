@@ -1,5 +1,6 @@
 /** A node's incidents in the last 15 minutes. The node counts them, and `health` evaluates them. */
 import * as v from 'valibot';
+
 import { fields, oneOf } from './json.ts';
 
 export const INCIDENT_WINDOW_MS = 15 * 60_000;

@@ -1,7 +1,8 @@
 /** The rows of `/v1/kv`. The node's event loop checks their permissions, and writes their audit records. */
 import * as v from 'valibot';
+
 import { fields, list } from './json.ts';
-import { flag, integer, key, longInteger, text, timeoutMs, duration } from './params.ts';
+import { duration, flag, integer, key, longInteger, text, timeoutMs } from './params.ts';
 import { route } from './route.ts';
 
 const READ = {

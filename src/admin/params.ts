@@ -1,5 +1,6 @@
 /** The parameters of a request after `?`: their schemas, and how they are written and read. */
 import * as v from 'valibot';
+
 import { describeRange, parseQuantity, type Quantity } from '../base/units.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';

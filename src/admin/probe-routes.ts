@@ -1,7 +1,8 @@
 /** The rows of the health checks. Their handlers ignore unknown parameters, as those of etcd do. */
 import * as v from 'valibot';
+
 import { fields } from './json.ts';
-import { flag, text, duration } from './params.ts';
+import { duration, flag, text } from './params.ts';
 import { route } from './route.ts';
 
 /** A probe needs no credentials, and describes the node that receives it. */

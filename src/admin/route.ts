@@ -1,5 +1,6 @@
 /** What a row of the table of routes says. */
 import type * as v from 'valibot';
+
 import type { ParamSchemas, ParamsOutput } from './params.ts';
 
 export type MediaType = 'application/json' | 'application/octet-stream' | 'text/plain';

@@ -1,13 +1,14 @@
 /** The table of all HTTP routes. `route.ts` explains the fields of a row, and the README how to add one. */
 import * as v from 'valibot';
+
 import { MAX_TIMER_MS } from '../base/clock.ts';
 import { REPLACE_AFTER_RANGE_MS } from '../wire/names/zones.ts';
 import { clientsSchema, eventsSchema } from './activity.ts';
+import { eventLogSchema, startedDrillSchema } from './event-log.ts';
 import { FAULT_DURATION_MS, FAULTS } from './faults.ts';
 import { fields, list, strings } from './json.ts';
 import { KEY_ROUTES } from './key-routes.ts';
-import { eventLogSchema, startedDrillSchema } from './event-log.ts';
-import { choice, flag, integer, type ParamsOutput, text, timeoutMs, duration } from './params.ts';
+import { choice, duration, flag, integer, type ParamsOutput, text, timeoutMs } from './params.ts';
 import { PROBE_ROUTES } from './probe-routes.ts';
 import { route } from './route.ts';
 import { startProblemSchema, statusSchema } from './status.ts';

@@ -3,6 +3,7 @@
  * default that triggers no health finding, because commands also read the status of older nodes.
  */
 import * as v from 'valibot';
+
 import { incidentsSchema } from './incidents.ts';
 import { fields, list, namedAddresses, oneOf, strings } from './json.ts';
 

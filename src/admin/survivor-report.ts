@@ -1,5 +1,6 @@
 /** The report that a node returns for each step of `quorate recover`. */
 import * as v from 'valibot';
+
 import { fields, list, namedAddresses, strings } from './json.ts';
 
 const logSchema = fields({

@@ -7,6 +7,7 @@ import type {
   Operation,
   OperationResponse,
 } from '../kv/contract/operation-and-query-types.ts';
+import { withoutPool } from '../wire/bytes/unpooled.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-error.ts';
 import type {
@@ -17,13 +18,12 @@ import type {
 } from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
 import { messageOf } from '../wire/thrown.ts';
-import { withoutPool } from '../wire/bytes/unpooled.ts';
 import type {
-  ProtocolAdapter,
-  ConnectionOpener,
   ApiConnection,
   ApiResponse,
+  ConnectionOpener,
   DecodedWatchEvents,
+  ProtocolAdapter,
 } from './connection.ts';
 
 type MessageFields<Type extends ClientMessage['type']> = Omit<

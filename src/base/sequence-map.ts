@@ -11,8 +11,9 @@
  *
  * If there is one map per client, most of the maps are idle. `idle-map-limiter.ts` limits the memory of idle maps.
  */
-import type { IdleMapLimiter } from './idle-map-limiter.ts';
+
 import { IdMap } from './id-map.ts';
+import type { IdleMapLimiter } from './idle-map-limiter.ts';
 
 const MIN_SLOTS = 8;
 /** `IdleMapLimiter` never shrinks a table below this number of slots (1 KiB). */

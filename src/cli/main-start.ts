@@ -1,5 +1,6 @@
 /** The program that has only `start`. */
 import { createHook } from 'node:async_hooks';
+
 import { runProcess } from './run-process.ts';
 import { addStartCommand } from './start/command.ts';
 

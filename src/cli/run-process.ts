@@ -1,13 +1,13 @@
 /** Runs a program as this process: its arguments, its standard streams and its exit. */
 import { MAX_TIMER_MS } from '../base/clock.ts';
+import { errorWithHint } from '../wire/errors.ts';
+import { type AddCommands, runProgram } from './run-program.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
 import { type Io, waitForFlush } from './terminal/io.ts';
 import { watchNpmParent } from './terminal/npm-parent.ts';
-import { runProgram, type AddCommands } from './run-program.ts';
-import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
-import { errorWithHint } from '../wire/errors.ts';
+import { markStdoutClosed, stdoutClosed } from './terminal/stop-signals.ts';
 
 /**
  * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that

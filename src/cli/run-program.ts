@@ -1,8 +1,17 @@
 /** Runs a command line with a given set of commands: parsing, help, errors and exit codes. */
 import { Command, CommanderError } from 'commander';
+
+import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './command/client-flags.ts';
+import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
+import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
+import type { RunWithClient } from './command/context.ts';
+import { hintForEtcdFlag } from './command/etcd-flags.ts';
+import { resolveConnection } from './command/resolve-connection.ts';
+import { restoreFullHelp } from './command/short-help.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import {
   formatError,
@@ -14,15 +23,7 @@ import {
 import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { isJournal } from './terminal/journal.ts';
-import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
-import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
-import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
-import { resolveConnection } from './command/resolve-connection.ts';
-import { restoreFullHelp } from './command/short-help.ts';
-import { hintForEtcdFlag } from './command/etcd-flags.ts';
-import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
-import type { RunWithClient } from './command/context.ts';
-import { stripUrlCredentials } from '../wire/names/endpoints.ts';
+import { StopSignals, stdoutClosed } from './terminal/stop-signals.ts';
 
 export interface ProgramContext {
   readonly io: Io;

@@ -1,16 +1,16 @@
+import { invalidArgumentError } from '../wire/errors.ts';
 import {
+  credentialsFromUrl,
   DEFAULT_ENDPOINTS,
   formatEndpoint,
   hasTlsScheme,
-  credentialsFromUrl,
   parseEndpoints,
   stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
-import { invalidArgumentError } from '../wire/errors.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
+import type { ConnectOptions } from './arguments/options.ts';
 import { Db } from './db.ts';
 import { EngineDriver } from './requests/driver.ts';
-import type { ConnectOptions } from './arguments/options.ts';
 import type { Platform } from './requests/platform.ts';
 
 /** The platform-independent part of `connect`. */

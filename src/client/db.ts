@@ -1,22 +1,22 @@
 import type { QuorateError } from '../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../wire/extra-arguments.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
-import { RequestSender } from './requests/request-sender.ts';
-import type { ServiceChange } from './requests/service-listeners.ts';
 import { checkArguments, checkFunction, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
+import { KeyspaceView } from './arguments/keyspace-view.ts';
+import type { CallOptions } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
-import { Namespace } from './namespace.ts';
-import type { EngineDriver } from './requests/driver.ts';
 import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import { Leases } from './leases/leases.ts';
-import type { CallOptions } from './arguments/options.ts';
-import { type CompactResult, unwrapWriteResponse } from './requests/responses.ts';
-import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve-write.ts';
 import { Sessions } from './leases/sessions.ts';
-import { KeyspaceView } from './arguments/keyspace-view.ts';
+import { Namespace } from './namespace.ts';
+import type { EngineDriver } from './requests/driver.ts';
+import { RequestSender } from './requests/request-sender.ts';
+import { parseWriteId, type ResolvedWrite, resolveWrite } from './requests/resolve-write.ts';
+import { type CompactResult, unwrapWriteResponse } from './requests/responses.ts';
+import type { ServiceChange } from './requests/service-listeners.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
 export interface ClientStatus extends EngineStatus {

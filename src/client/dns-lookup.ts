@@ -1,6 +1,7 @@
 /** Looks up the host names of nodes, for all connections of this process. Works only in Node.js. */
 import dns from 'node:dns';
 import { performance } from 'node:perf_hooks';
+
 import { DnsLookupQueue } from '../wire/names/dns-lookup-queue.ts';
 
 export const { lookup } = new DnsLookupQueue({

@@ -1,14 +1,15 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
-import { QuorateError, invalidArgumentError } from '../wire/errors.ts';
+
+import { trimFileValue } from '../wire/bytes/text-file.ts';
+import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
 import {
-  DEFAULT_ENDPOINTS,
   credentialsFromUrl,
+  DEFAULT_ENDPOINTS,
   parseEndpoints,
   stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
 import { checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
-import { trimFileValue } from '../wire/bytes/text-file.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

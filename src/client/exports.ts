@@ -1,33 +1,17 @@
 /** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
-export { QuorateError } from '../wire/errors.ts';
+
 export type { ErrorCode, ErrorDetails, Outcome, QuorateErrorInit } from '../wire/errors.ts';
+export { QuorateError } from '../wire/errors.ts';
+export type { JobStatus } from '../wire/keys/queue-keys.ts';
 export type {
   ClientLimits,
   ReadLevel,
   TopologyMember,
   WatchFilter,
 } from '../wire/messages/client-protocol.ts';
-export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
-export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
-export type { StandardSchema } from './arguments/schema.ts';
-export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';
-export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
-export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
-export type {
-  ListOptions,
-  ListPage,
-  LockHolder,
-  LockKind,
-  LockKindOption,
-  LockSummary,
-  QueueSummary,
-} from './coordination/listings.ts';
-export type { LockContender, LockStatus } from './coordination/lock-status.ts';
-export type { WaitOptions } from './coordination/wait-deadline.ts';
-export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
-export type { Job, JobInfo } from './coordination/queue-job.ts';
-export type { JobStatus } from '../wire/keys/queue-keys.ts';
+export { json } from './arguments/codec.ts';
+export type { Entry, EntryJson } from './arguments/entry.ts';
 export type {
   Completable,
   JobOptions,
@@ -35,35 +19,21 @@ export type {
   PushOptions,
   RetryOptions,
 } from './arguments/job-options.ts';
-export type { QueueCounts } from './coordination/queue-store.ts';
-export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
-export type { RegistrationOptions } from './coordination/registration.ts';
-export type { Semaphore } from './coordination/semaphore.ts';
-export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
-export type { Db, ClientStatus } from './db.ts';
-export type { EndpointStatus } from './engine/state/endpoint.ts';
-export type { SessionStatus } from './engine/sessions/session-manager.ts';
-export type { Entry, EntryJson } from './arguments/entry.ts';
 export type { Key } from './arguments/keys.ts';
 export type { HasKeyspaceView } from './arguments/keyspace-view.ts';
-export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
-export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
-export type { ServiceChange } from './requests/service-listeners.ts';
-export type { TracedCall } from './requests/platform.ts';
-export type { Keyspace } from './keyspace/keyspace.ts';
-export type { Namespace } from './namespace.ts';
-export type { Lease } from './leases/lease.ts';
-export type { GrantedLease, LeaseDetails, LeaseLimit, Leases, LeaseState } from './leases/leases.ts';
 export type {
   CallOptions,
   ConnectOptions,
   CounterTtlOption,
   CountOptions,
   DeleteOptions,
+  FenceOptions,
   GrantOptions,
   IncrementOptions,
   KeyConditions,
   LeaseOptions,
+  LockIdentifier,
+  LockToken,
   PageOptions,
   PutOptions,
   ReadOptions,
@@ -75,17 +45,36 @@ export type {
   TtlOptions,
 } from './arguments/options.ts';
 export type { Range, RangeBounds } from './arguments/ranges.ts';
+export type { StandardSchema } from './arguments/schema.ts';
+export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
+export type { DecodedValue, Value } from './arguments/values.ts';
+export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
+export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
 export type {
-  CompactResult,
-  DeleteResult,
-  IncrementResult,
-  PushResult,
-  PutResult,
-  ReadMetadata,
-  EntryWithMetadata,
-} from './requests/responses.ts';
-export type { ResolvedResult, ResolvedWrite } from './requests/resolve-write.ts';
-export type { Sessions, SessionState } from './leases/sessions.ts';
+  ListOptions,
+  ListPage,
+  LockHolder,
+  LockKind,
+  LockKindOption,
+  LockSummary,
+  QueueSummary,
+} from './coordination/listings.ts';
+export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
+export type { LockContender, LockStatus } from './coordination/lock-status.ts';
+export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
+export type { Job, JobInfo } from './coordination/queue-job.ts';
+export type { QueueCounts } from './coordination/queue-store.ts';
+export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
+export type { RegistrationOptions } from './coordination/registration.ts';
+export type { Semaphore } from './coordination/semaphore.ts';
+export type { WaitOptions } from './coordination/wait-deadline.ts';
+export type { ClientStatus, Db } from './db.ts';
+export type { SessionStatus } from './engine/sessions/session-manager.ts';
+export type { EndpointStatus } from './engine/state/endpoint.ts';
+export type { WatchStatus } from './engine/watch-tracker.ts';
+export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
+export type { Keyspace } from './keyspace/keyspace.ts';
+export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
 export type { Transaction } from './keyspace/transact.ts';
 export type {
   CountStep,
@@ -103,14 +92,28 @@ export type {
   ScanStep,
   Txn,
   TxnCompare,
-  TxnSuccess,
   TxnOperand,
   TxnResult,
   TxnStep,
   TxnStepResult,
+  TxnSuccess,
 } from './keyspace/txn-types.ts';
-export type { DecodedValue, Value } from './arguments/values.ts';
-export type { WatchStatus } from './engine/watch-tracker.ts';
+export type { Lease } from './leases/lease.ts';
+export type { GrantedLease, LeaseDetails, LeaseLimit, LeaseState, Leases } from './leases/leases.ts';
+export type { SessionState, Sessions } from './leases/sessions.ts';
+export type { Namespace } from './namespace.ts';
+export type { TracedCall } from './requests/platform.ts';
+export type { ResolvedResult, ResolvedWrite } from './requests/resolve-write.ts';
+export type {
+  CompactResult,
+  DeleteResult,
+  EntryWithMetadata,
+  IncrementResult,
+  PushResult,
+  PutResult,
+  ReadMetadata,
+} from './requests/responses.ts';
+export type { ServiceChange } from './requests/service-listeners.ts';
 export type { CacheOptions, NearCache } from './watch/near-cache.ts';
-export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-options.ts';
 export type { Watch } from './watch/watch.ts';
+export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-options.ts';

@@ -2,11 +2,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { invalidArgumentError } from '../wire/errors.ts';
 import { checkArguments } from './arguments/checked-options.ts';
+import type { ConnectOptions } from './arguments/options.ts';
 import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
-import type { ConnectOptions } from './arguments/options.ts';
-import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
 import type { OpenSocket, Platform } from './requests/platform.ts';
+import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts';
 
 export * from './exports.ts';
 

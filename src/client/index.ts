@@ -9,27 +9,27 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
+import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import { type ErrorCode, isErrorCode } from '../wire/errors.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
-import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
-import { errorFromTlsFailure } from '../wire/tls-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
+import { errorFromTlsFailure } from '../wire/tls-failures.ts';
+import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
-import { connectionFromEnvironment } from './environment.ts';
 import { lookup } from './dns-lookup.ts';
-import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
-import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
+import { connectionFromEnvironment } from './environment.ts';
+import { HandshakeQueue } from './requests/handshake-queue.ts';
 import type {
   ClientCredentials,
+  ClientSocket,
   OpenSocket,
   Platform,
-  ClientSocket,
   SocketEvents,
 } from './requests/platform.ts';
-import { HandshakeQueue } from './requests/handshake-queue.ts';
+import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts';
 import { readTlsDirectory } from './tls-directory.ts';
 import { trace } from './tracing.ts';
 import { transactScope } from './transact-scope.ts';

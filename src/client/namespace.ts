@@ -1,28 +1,28 @@
-import { checkArguments, optionsOfRead, checkOptionNames } from './arguments/checked-options.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
-import { checkCodec, type Codec } from './arguments/codec.ts';
-import type { DecodedValue, Value } from './arguments/values.ts';
+import { checkArguments, checkOptionNames, optionsOfRead } from './arguments/checked-options.ts';
+import { type Codec, checkCodec } from './arguments/codec.ts';
+import type { RetryOptions } from './arguments/job-options.ts';
 import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
+import type { DecodedValue, Value } from './arguments/values.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
 import {
   forceRelease,
-  listLocks,
   type ListOptions,
   type ListPage,
-  listQueues,
   type LockKindOption,
   type LockSummary,
+  listLocks,
+  listQueues,
   type QueueSummary,
 } from './coordination/listings.ts';
-import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
-import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { lock, tryLock, withLock } from './coordination/lock.ts';
+import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
+import { type LockStatus, lockStatus } from './coordination/lock-status.ts';
 import { Queue } from './coordination/queue.ts';
-import type { RetryOptions } from './arguments/job-options.ts';
 import { keepRegistered, type RegistrationOptions } from './coordination/registration.ts';
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';

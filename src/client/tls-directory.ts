@@ -1,11 +1,12 @@
 /** Reads the certificates from a directory created by `quorate certs`. Works only in Node.js. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { TLS_FILES } from '../wire/defaults.ts';
-import { QuorateError, invalidArgumentError } from '../wire/errors.ts';
-import { messageOf, errorCodeOf } from '../wire/thrown.ts';
-import type { TlsOptions } from './arguments/options.ts';
+
 import { decodePemFile } from '../wire/bytes/text-file.ts';
+import { TLS_FILES } from '../wire/defaults.ts';
+import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
+import { errorCodeOf, messageOf } from '../wire/thrown.ts';
+import type { TlsOptions } from './arguments/options.ts';
 
 /**
  * Reads the CA, the client certificate and its key from a directory; throws INVALID_ARGUMENT if it cannot. The client

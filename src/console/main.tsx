@@ -1,6 +1,7 @@
 /** The console's entry point: the login, the navigation, and the page that the address names. */
 import { type FunctionComponent, render, type VNode } from 'preact';
 import { useEffect, useReducer, useState } from 'preact/hooks';
+
 import { summarizeHealth } from './data/health-summary.ts';
 import type { LoginCredentials } from './data/node-http-client.ts';
 import { ClientsPage } from './pages/clients.tsx';
@@ -14,8 +15,8 @@ import { FeedbackArea } from './parts/feedback.tsx';
 import { SessionContext } from './parts/live.ts';
 import { OutageNotice } from './parts/outage-notice.tsx';
 import { EscapedName } from './parts/text.tsx';
-import { type PageAddress, linkTo, parseAddress } from './store/address.ts';
-import { openSession, type ConsoleSession } from './store/session.ts';
+import { linkTo, type PageAddress, parseAddress } from './store/address.ts';
+import { type ConsoleSession, openSession } from './store/session.ts';
 import { StatusIcon } from './views/summary-view.tsx';
 
 const PAGES: readonly {

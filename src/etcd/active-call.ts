@@ -1,9 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Writable } from 'node:stream';
+
 import type { CallContext } from './contract/call-context.ts';
 import { CallWriteTracker } from './contract/call-write-tracker.ts';
 import { firstMetadataValue } from './contract/metadata.ts';
-import type { ClusterActions, EtcdAdapterDeps, CallerIdentity } from './contract/node.ts';
+import type { CallerIdentity, ClusterActions, EtcdAdapterDeps } from './contract/node.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
 

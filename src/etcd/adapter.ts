@@ -10,29 +10,30 @@ import {
 } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+
 import type { Clock } from '../base/clock.ts';
 import type { Principal } from '../kv/contract/principal.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
+import { ActiveCall } from './active-call.ts';
+import { CallCounter, type CallCounterDeps } from './call-counter.ts';
+import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
 import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';
-import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
+import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
+import type { CallerIdentity, EtcdAdapterDeps, IdentifyCaller } from './contract/node.ts';
 import { maxJsonBytes, sendPlainTextError, serveJson } from './gateway/server.ts';
 import {
-  MAX_ANONYMOUS_REQUEST_BYTES,
   CALL_OVERHEAD_BYTES,
   GrpcConnection,
+  MAX_ANONYMOUS_REQUEST_BYTES,
 } from './grpc/grpc-connection-limits.ts';
 import { OpenStreams } from './grpc/open-streams.ts';
-import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
 import { abortCall, finishCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
-import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
+import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
-import { ActiveCall } from './active-call.ts';
-import { isUnauthenticatedWatch, rejectWatches } from './rejected-watch.ts';
-import { CallCounter, type CallCounterDeps } from './call-counter.ts';
-import type { IdentifyCaller, EtcdAdapterDeps, CallerIdentity } from './contract/node.ts';
 import { totalLength } from './protobuf/streamed.ts';
+import { isUnauthenticatedWatch, rejectWatches } from './rejected-watch.ts';
 
 /**
  * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,

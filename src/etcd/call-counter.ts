@@ -1,6 +1,7 @@
 /** Counts the calls and the bytes of etcd clients for the node's metrics. */
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+
 import { GRPC } from './contract/etcd-errors.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { EtcdMethod } from './methods/method.ts';

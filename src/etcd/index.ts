@@ -1,15 +1,15 @@
 /** The entry point of the etcd adapter. */
 export { EtcdAdapter } from './adapter.ts';
+export type { OpenMemoryAccount } from './contract/call-meter.ts';
 export { EtcdError, GRPC } from './contract/etcd-errors.ts';
+export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';
 export type {
-  IdentifyCaller,
+  CallerIdentity,
   ClusterActions,
-  PasswordAuthContext,
+  EtcdAdapterDeps,
   EtcdCluster,
   EtcdMember,
-  EtcdAdapterDeps,
-  CallerIdentity,
+  IdentifyCaller,
+  PasswordAuthContext,
 } from './contract/node.ts';
-export type { OpenMemoryAccount } from './contract/call-meter.ts';
-export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';
 export { METHODS_BY_GRPC_PATH } from './methods/method-table.ts';

@@ -4,6 +4,7 @@
  * `etcd3` ignores that response, so the stream then fails too. No request reaches the node.
  */
 import type { ServerHttp2Stream } from 'node:http2';
+
 import { watchRejection } from './calls/active-watch.ts';
 import type { CallMeter } from './contract/call-meter.ts';
 import { ETCD_ERRORS, type EtcdError } from './contract/etcd-errors.ts';

@@ -1,8 +1,9 @@
 /** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
-import type { Finding } from './finding-causes.ts';
-import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
+
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
 import { REPEATED_RESTORE_HINT } from '../wire/restore-hints.ts';
+import type { Finding } from './finding-causes.ts';
+import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 
 export const SPLIT_BRAIN_HINT =
   'stop the nodes of the unwanted cluster, or remove them from --endpoints. ' +

@@ -1,9 +1,9 @@
 /** Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { DEMO_CLUSTER_NAME, renewalHint } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
+import { DEMO_CLUSTER_NAME, renewalHint } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkVersions({ responding }: HealthCheckInput): readonly Finding[] {

@@ -1,14 +1,9 @@
 /**
  * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this result.
  */
-import { type FindingCause, FINDING_CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
-import {
-  availableVoters,
-  type HealthCheckInput,
-  toHealthCheckInput,
-  replicatingVoters,
-} from './health-check-input.ts';
-import { SPLIT_BRAIN_HINT, describeSplitBrain, checkInitialized } from './cluster-identity.ts';
+
+import { checkInitialized, describeSplitBrain, SPLIT_BRAIN_HINT } from './cluster-identity.ts';
+import { checkCommits } from './commits.ts';
 import {
   checkBackupDirectory,
   checkBackups,
@@ -16,30 +11,36 @@ import {
   checkClientCredentials,
   checkDrills,
   checkInsecureAccess,
-  checkSharedHosts,
   checkNodejsHooks,
   checkNodejsVersion,
   checkSettingsMatch,
+  checkSharedHosts,
   checkVersions,
 } from './configuration.ts';
-import { checkCommits } from './commits.ts';
-import { checkImport } from './import.ts';
-import { checkLostWrites } from './lost-writes.ts';
-import { checkLinks, partitionHeadline, suppressPartitionSymptoms } from './links.ts';
-import { checkRestartReadiness } from './next-start.ts';
-import { checkRecentIncidents } from './recent-incidents.ts';
-import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
+import { FINDING_CAUSES, type Finding, type FindingCause, sortBySeverity } from './finding-causes.ts';
 import {
-  checkMembershipChanges,
+  availableVoters,
+  type HealthCheckInput,
+  replicatingVoters,
+  toHealthCheckInput,
+} from './health-check-input.ts';
+import { checkImport } from './import.ts';
+import { checkLinks, partitionHeadline, suppressPartitionSymptoms } from './links.ts';
+import { checkLostWrites } from './lost-writes.ts';
+import {
   checkDivergedHistories,
-  checkUnreachableNodes,
+  checkMembershipChanges,
   checkQuorum,
   checkRespondingNodes,
   checkStateIntegrity,
+  checkUnreachableNodes,
 } from './members.ts';
+import { checkRestartReadiness } from './next-start.ts';
+import { checkRecentIncidents } from './recent-incidents.ts';
 import { checkDuplicateNodes, checkRejectedNodes, suppressRejectionSymptoms } from './rejections.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
-import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
+import { checkClockSkew, checkDiskSpace, checkLatencies, checkMemory, checkSnapshots } from './resources.ts';
+import { checkFencedWrites, checkTableQuotas } from './table-quotas.ts';
 import { checkZones, describeZones, type ZoneHealth } from './zones.ts';
 
 export interface ClusterHealth extends Pick<HealthCheckInput, 'leader' | 'size' | 'needed'> {

@@ -1,6 +1,7 @@
 /** Derives from the statuses what several checks need: which voters respond, which node leads, and the quorum. */
-import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
-import { isConnectedTo, type NodeStatus, type MemberStatus } from '../admin/status.ts';
+
+import { isConnectedTo, type MemberStatus, type NodeStatus } from '../admin/status.ts';
+import { type ClusterReport, currentMembers, currentVoters, type NodeReport, statusesOf } from './report.ts';
 
 /** A voter or replica that responded to the status request. */
 export interface RespondingNode extends NodeReport {

@@ -1,6 +1,7 @@
 /** The check for an import that has not finished. */
-import type { HealthCheckInput } from './health-check-input.ts';
+
 import type { Finding } from './finding-causes.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 
 export function checkImport({ present }: HealthCheckInput): readonly Finding[] {
   const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);

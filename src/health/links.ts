@@ -1,13 +1,13 @@
 /** Finds nodes that are not connected, from what both of them report. A partition is one finding. */
 import { isConnectedTo } from '../admin/status.ts';
 import type { Finding } from './finding-causes.ts';
-import { probePeerCommand } from './suggested-commands.ts';
 import {
   availableVoters,
-  type HealthCheckInput,
   findPeerRejection,
+  type HealthCheckInput,
   type RespondingNode,
 } from './health-check-input.ts';
+import { probePeerCommand } from './suggested-commands.ts';
 
 const NETWORK_ADVICE = 'check firewall rules, routing and the peer addresses';
 /** A node that was restarted or resumed may run this long without connections, although the network works. */

@@ -1,9 +1,10 @@
 /** The check for old data that a node keeps because it may have writes that the cluster lacks. */
-import { shellQuote } from '../wire/bytes/printable.ts';
-import type { HealthCheckInput } from './health-check-input.ts';
-import type { Finding } from './finding-causes.ts';
-import { currentMembers, statusesOf } from './report.ts';
+
 import type { NodeStatus } from '../admin/status.ts';
+import { shellQuote } from '../wire/bytes/printable.ts';
+import type { Finding } from './finding-causes.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
+import { currentMembers, statusesOf } from './report.ts';
 import { withHostComment } from './suggested-commands.ts';
 
 export function checkLostWrites({ report }: HealthCheckInput): readonly Finding[] {

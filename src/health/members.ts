@@ -1,23 +1,24 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
-import type { Finding } from './finding-causes.ts';
-import type { UnreachableNode, HealthCheckInput, RespondingNode } from './health-check-input.ts';
-import { availableVoters, isRejoining, findPeerRejection, replicatingVoters } from './health-check-input.ts';
+
+import type { NodeStatus } from '../admin/status.ts';
 import { SPLIT_BRAIN_HINT } from './cluster-identity.ts';
-import { unreachableVotersHint, describeQuorumLoss, votersWithoutData } from './quorum-loss.ts';
-import { withHostComment, probeCommand, probePeerCommand, startNodeCommand } from './suggested-commands.ts';
+import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
+import type { HealthCheckInput, RespondingNode, UnreachableNode } from './health-check-input.ts';
+import { availableVoters, findPeerRejection, isRejoining, replicatingVoters } from './health-check-input.ts';
+import { describeQuorumLoss, unreachableVotersHint, votersWithoutData } from './quorum-loss.ts';
 import {
-  pendingMembers,
   currentMembers,
   currentPlacement,
   isStableRole,
   NO_RESPONSE,
   type NodeReport,
+  pendingMembers,
   progressOf,
   statusesOf,
   votersLabel,
 } from './report.ts';
-import type { NodeStatus } from '../admin/status.ts';
+import { probeCommand, probePeerCommand, startNodeCommand, withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkQuorum(facts: HealthCheckInput): readonly Finding[] {

@@ -1,6 +1,7 @@
 /** Reports what would stop the next start of a node. The node finds that itself (server/node/next-start.ts). */
-import type { HealthCheckInput } from './health-check-input.ts';
+
 import type { Finding } from './finding-causes.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import { statusesOf } from './report.ts';
 
 export function checkRestartReadiness({ report }: HealthCheckInput): readonly Finding[] {

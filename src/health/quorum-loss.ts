@@ -1,8 +1,9 @@
 /** Says what to do about a missing majority. It calls data lost only if the nodes that should have it say so themselves. */
-import { type HealthCheckInput, isRejoinStalled } from './health-check-input.ts';
-import type { Finding } from './finding-causes.ts';
-import { currentMembers, statusesOf } from './report.ts';
+
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
+import type { Finding } from './finding-causes.ts';
+import { type HealthCheckInput, isRejoinStalled } from './health-check-input.ts';
+import { currentMembers, statusesOf } from './report.ts';
 
 /** Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote again. */
 export function votersWithoutData({ present, report, leader }: HealthCheckInput): readonly string[] {

@@ -1,13 +1,13 @@
 /** Finds what has gone wrong repeatedly in the last 15 minutes, although it may work at this moment. */
 import {
+  INCIDENT_THRESHOLD_MS,
   INCIDENT_WINDOW_MS,
   type IncidentKind,
   type Incidents,
-  INCIDENT_THRESHOLD_MS,
 } from '../admin/incidents.ts';
-import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import { formatPairs } from './links.ts';
 import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';

@@ -1,8 +1,9 @@
 /** Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a copy. */
-import type { HealthCheckInput } from './health-check-input.ts';
-import type { Finding, FindingCause } from './finding-causes.ts';
-import { type NodeReport, statusesOf } from './report.ts';
+
 import { isConnectedTo } from '../admin/status.ts';
+import type { Finding, FindingCause } from './finding-causes.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
+import { type NodeReport, statusesOf } from './report.ts';
 import { renewalHint } from './suggested-commands.ts';
 
 /** Returns a finding for each node that must change before the others accept it. */

@@ -1,5 +1,5 @@
 /** What an observer (a command or the console) has learned about the nodes of a cluster. */
-import type { NodeStatus, MemberStatus } from '../admin/status.ts';
+import type { MemberStatus, NodeStatus } from '../admin/status.ts';
 
 /** The result of the status request to one member. */
 export interface NodeReport {

@@ -1,11 +1,12 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
+
+import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
+import { LOW_SPACE_CLEAR_FACTOR } from '../wire/node-defaults.ts';
 import type { Finding } from './finding-causes.ts';
-import { withHostComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
-import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
+import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
-import { LOW_SPACE_CLEAR_FACTOR } from '../wire/node-defaults.ts';
 
 export function checkLatencies({ responding }: HealthCheckInput): readonly Finding[] {
   const times = responding.map((node) => medianDiskSyncMs(node)).toSorted((a, b) => a - b);

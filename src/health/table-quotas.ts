@@ -2,10 +2,11 @@
  * The checks for sessions, leases and fenced prefixes (key prefixes that only a lock's holder may
  * write). Each has a limit that all clients share, so one client can leave too few for the others.
  */
+
+import type { NodeStatus } from '../admin/status.ts';
 import { escapeControlCharacters, shellQuote } from '../wire/bytes/printable.ts';
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
-import type { NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
 type TableUsage = NonNullable<NodeStatus['tables']>;

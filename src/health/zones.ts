@@ -1,16 +1,17 @@
 /** Says for each zone what its loss would mean now, and finds zones that are lost or isolated. */
+
+import { isConnectedTo, type MemberStatus } from '../admin/status.ts';
 import {
   formatZoneCounts,
   LAST_ZONE_LOSS_MESSAGE,
+  type VoterShare,
   voterShare,
   ZONE_LOSS_MESSAGES,
-  type VoterShare,
 } from '../wire/names/zones.ts';
-import { type HealthCheckInput, replicatingVoters, type RespondingNode } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
+import { type HealthCheckInput, type RespondingNode, replicatingVoters } from './health-check-input.ts';
 import { currentMembers, currentPlacement, type NodeReport, statusesOf } from './report.ts';
-import { isConnectedTo, type MemberStatus } from '../admin/status.ts';
 import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 

@@ -6,16 +6,16 @@
  * does not know the age of its history, and may keep that history for up to one extra retention period.
  */
 import { invariant, unreachable } from '../base/assert.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { IdMap } from '../base/id-map.ts';
-import { keyToLatin1 } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';
-import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
-import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
-import { StateMachine } from './state-machine.ts';
 import type { ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
+import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
+import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { KvState } from './state/state.ts';
+import { StateMachine } from './state-machine.ts';
+import { keyToLatin1 } from './tables/key-text.ts';
 
 export class StateRestorer {
   readonly #state: KvState;

@@ -1,46 +1,46 @@
-import type { RevisionPeriod } from './history/revision-times.ts';
-import type { OperationOf } from '../ops/index.ts';
-import type { AccessState } from './access/access-state.ts';
-import { runRead } from './records/reads.ts';
 import { invariant } from '../base/assert.ts';
-import type { ImportProgress } from './contract/state-row.ts';
-import { StateCapture } from './state/capture.ts';
-import type { RecordOrder } from './state/captured-history.ts';
-import { ChangeLog, type ChangePosition } from './records/change-log.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
-import type { HistoryInfo } from './history/compaction.ts';
-import { keyToLatin1 } from './tables/key-text.ts';
-import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
-import type { Principal, SenderIdentity } from './contract/principal.ts';
+import type { OperationOf } from '../ops/index.ts';
+import { isMetadata } from '../ops/queries.ts';
+import type { AccessState } from './access/access-state.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
   MetadataQuery,
   MetadataResult,
   Operation,
+  OperationResponse,
   Query,
   QueryResult,
-  OperationResponse,
   Revision,
 } from './contract/operation-and-query-types.ts';
+import type { Principal, SenderIdentity } from './contract/principal.ts';
+import type { CommittedRequest, PageLimits } from './contract/request.ts';
+import type { ImportProgress } from './contract/state-row.ts';
+import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
+import { WorkCounters } from './cost/meter.ts';
+import { type Resumable, runToCompletion } from './entry/partially-applied-entry.ts';
+import type { EventLog } from './event-log/event-log-table.ts';
+import type { RejectedFencedWrite } from './fences/fence-table.ts';
+import type { HistoryInfo } from './history/compaction.ts';
+import type { RevisionPeriod } from './history/revision-times.ts';
+import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
 import { executeEntryRequests } from './operations/execute-operations.ts';
 import { runMetadataQuery } from './operations/execute-queries.ts';
-import { isMetadata } from '../ops/queries.ts';
-import type { PageLimits, CommittedRequest } from './contract/request.ts';
-import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
-import type { EventLog } from './event-log/event-log-table.ts';
-import { KvState } from './state/state.ts';
-import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
 import { restrictQueueTake } from './operations/queue-operations.ts';
-import { DrainReserve } from './queues/drain-reserve.ts';
 import { runReadTxn } from './operations/txn.ts';
-import { runToCompletion, type Resumable } from './entry/partially-applied-entry.ts';
+import { DrainReserve } from './queues/drain-reserve.ts';
+import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
+import { ChangeLog, type ChangePosition } from './records/change-log.ts';
+import { runRead } from './records/reads.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { ROW_BYTES } from './rows/record-layout.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
-import { WorkCounters } from './cost/meter.ts';
-import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
+import { StateCapture } from './state/capture.ts';
+import type { RecordOrder } from './state/captured-history.ts';
+import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import { KvState } from './state/state.ts';
+import { keyToLatin1 } from './tables/key-text.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
-import type { RejectedFencedWrite } from './fences/fence-table.ts';
 
 /**
  * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and

@@ -13,6 +13,7 @@
  */
 import { createHash } from 'node:crypto';
 import { fstatSync, readSync } from 'node:fs';
+
 import { errorWithHint, type QuorateError } from '../wire/errors.ts';
 
 const HEADER_BYTES = 16;

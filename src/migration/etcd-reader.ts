@@ -1,5 +1,5 @@
 /** Reads the keys, changes and leases of a running cluster through etcd's API. */
-import { EtcdError, GRPC, etcdError } from '../etcd/contract/etcd-errors.ts';
+import { EtcdError, etcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { PartialMessage } from '../etcd/protobuf/message.ts';
 import { type KeyValue, RangeRequest, RangeResponse } from '../etcd/schema/kv.ts';
 import * as lease from '../etcd/schema/lease.ts';

@@ -8,7 +8,7 @@
  *   auth                   authEnabled                                          the byte 0 or 1
  *   authUsers, authRoles   the name                                             the user or role
  */
-import { field, message, type MessageType, repeated } from '../etcd/protobuf/message.ts';
+import { field, type MessageType, message, repeated } from '../etcd/protobuf/message.ts';
 import { bytes, id64, int64 } from '../etcd/protobuf/types.ts';
 import { MalformedMessage } from '../etcd/protobuf/wire.ts';
 import { Permission } from '../etcd/schema/auth.ts';

@@ -14,14 +14,14 @@ import { systemClock } from '../base/system-clock.ts';
 import { sleep } from '../base/wait.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { type Bytes, type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
-import { QuorateError, errorWithHint } from '../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
-import { EtcdReader, type KeyChange, mapConcurrently, LATEST_REVISION } from './etcd-reader.ts';
+import { EtcdReader, type KeyChange, LATEST_REVISION, mapConcurrently } from './etcd-reader.ts';
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
-import { beginImport, finishImport, type ImportJob, dryRunFinish, toTtlMs } from './import-job.ts';
+import { beginImport, dryRunFinish, finishImport, type ImportJob, toTtlMs } from './import-job.ts';
 import { checkNoWritesAfterCutover } from './late-writes.ts';
-import { type MigrationResult, formatKeyForDisplay } from './reporter.ts';
 import { LiveEtcdRules } from './live-etcd-rules.ts';
+import { formatKeyForDisplay, type MigrationResult } from './reporter.ts';
 
 /** The import finishes when `isAllowed` holds and etcd has had no write for `idleMs`. */
 export interface CutoverOptions {

@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { type ChannelOptions, Client, type ClientReadableStream, credentials, Metadata } from '@grpc/grpc-js';
+
 import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { MessageType, PartialMessage } from '../etcd/protobuf/message.ts';
 import { isError } from '../wire/thrown.ts';

@@ -5,7 +5,7 @@ import type { Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { type EtcdRules, mergeRules, rulesError } from './etcd-rules.ts';
 import type { ImportWriter } from './import-writer.ts';
-import type { MigrationResult, MigrationReporter } from './reporter.ts';
+import type { MigrationReporter, MigrationResult } from './reporter.ts';
 
 export interface ImportJob {
   readonly writer: ImportWriter;

@@ -10,9 +10,9 @@ import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1, latin1ToBytes } from '../kv/tables/key-text.ts';
 import type { ImportOperation } from '../ops/index.ts';
 import type { KvRecord, Revision } from '../ops/records.ts';
-import { QuorateError, errorWithHint } from '../wire/errors.ts';
-import { formatKeyForDisplay } from './reporter.ts';
+import { errorWithHint, QuorateError } from '../wire/errors.ts';
 import { DEFAULT_LIMITS } from '../wire/node-defaults.ts';
+import { formatKeyForDisplay } from './reporter.ts';
 
 /** Sends an operation until the cluster responds. Rejects if the response is a failure, or if it gives up. */
 export type SendOperation = (operation: ImportOperation) => Promise<void>;

@@ -1,10 +1,10 @@
+export { IMPORT_NOT_RUNNING_MESSAGE } from '../kv/imports/import-operations.ts';
+export type { ImportOperation } from '../ops/index.ts';
+export { encodeOperation } from '../wire/operations/operation-codec.ts';
 export { type EtcdAddress, EtcdClient, toMigrationError } from './etcd-client.ts';
 export { ClusterImport, type CutoverOptions, RETRY_TIMEOUT_MS } from './from-cluster.ts';
 export { importSnapshot } from './from-snapshot.ts';
 export type { ImportJob } from './import-job.ts';
 export { ImportWriter } from './import-writer.ts';
-export type { MigrationResult, MigrationReporter } from './reporter.ts';
+export type { MigrationReporter, MigrationResult } from './reporter.ts';
 export { EtcdExport } from './to-etcd.ts';
-export type { ImportOperation } from '../ops/index.ts';
-export { encodeOperation } from '../wire/operations/operation-codec.ts';
-export { IMPORT_NOT_RUNNING_MESSAGE } from '../kv/imports/import-operations.ts';

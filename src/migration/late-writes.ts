@@ -3,7 +3,7 @@ import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import type { Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { EtcdReader } from './etcd-reader.ts';
-import { type MigrationReporter, formatKeyForDisplay } from './reporter.ts';
+import { formatKeyForDisplay, type MigrationReporter } from './reporter.ts';
 
 interface CopiedState {
   readonly revision: Revision;

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+
 import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import { AuthStatusResponse, RolesResponse, UserListResponse } from '../etcd/schema/auth.ts';
 import { EmptyMessage, SnapshotResponse } from '../etcd/schema/cluster.ts';

@@ -5,20 +5,21 @@
  * etcd has no per-key TTL. An expiring key is attached to a lease with its remaining TTL instead, which it shares
  * with keys of a similar time.
  */
+
+import { withOutcome } from '../admin/failures.ts';
 import * as kv from '../etcd/schema/kv.ts';
 import * as lease from '../etcd/schema/lease.ts';
-import { withOutcome } from '../admin/failures.ts';
 import { SetDigest } from '../kv/digest/set-digest.ts';
 import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { parseQueueKey } from '../ops/queue-records.ts';
 import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
-import { QuorateError, errorWithHint } from '../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
-import { EtcdReader, mapConcurrently, LATEST_REVISION } from './etcd-reader.ts';
+import { EtcdReader, LATEST_REVISION, mapConcurrently } from './etcd-reader.ts';
 import { RETRY_TIMEOUT_MS } from './from-cluster.ts';
 import { checkNoWritesAfterCutover } from './late-writes.ts';
-import type { MigrationResult, MigrationReporter } from './reporter.ts';
+import type { MigrationReporter, MigrationResult } from './reporter.ts';
 
 const TXN = ['KV/Txn', kv.TxnRequest, kv.TxnResponse] as const;
 const PUT = ['KV/Put', kv.PutRequest, kv.PutResponse] as const;

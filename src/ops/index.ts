@@ -2,19 +2,19 @@
 import { accessChange, loginRenew } from './access.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
+import { eventLogWrite } from './event-log.ts';
 import { keyExpire } from './expiry.ts';
 import type { FailureResponse } from './failures.ts';
 import { fenceRemove, fenceSet } from './fences.ts';
 import { importAbort, importBatch, importBegin, importFinish } from './imports.ts';
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseLimitSet, leaseRenew, leaseRevoke } from './leases.ts';
-import { eventLogWrite } from './event-log.ts';
 import { put } from './put.ts';
 import { queuePush, queueRetry, queueTake } from './queues.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
 import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
-import type { OpSpec, BasicRequestFieldTypes, NonRecursiveResponseTypes, OpFieldValues } from './spec.ts';
+import type { BasicRequestFieldTypes, NonRecursiveResponseTypes, OpFieldValues, OpSpec } from './spec.ts';
 import { type Txn, txn } from './txn.ts';
 
 /** Every operation under its `type`, in the order of the tags. */

@@ -2,9 +2,9 @@
 import {
   isRead,
   isWrite,
+  OPS,
   type Operation,
   type OperationOf,
-  OPS,
   SPECS,
   type TxnStep,
   type WriteName,

@@ -3,9 +3,9 @@
  */
 import { unreachable } from '../base/assert.ts';
 import type { Entry } from './contract/entry.ts';
-import type { LeadershipStatus, RaftResult, LogWrite } from './contract/io.ts';
+import type { LeadershipStatus, LogWrite, RaftResult } from './contract/io.ts';
 import type { Message } from './contract/message.ts';
-import type { MemberId, LogPosition } from './contract/types.ts';
+import type { LogPosition, MemberId } from './contract/types.ts';
 
 export function describePosition(position: LogPosition): string {
   return `${position.index}@${position.term}`;

@@ -1,5 +1,5 @@
-import type { Millis } from '../base/clock.ts';
 import { unreachable } from '../base/assert.ts';
+import type { Millis } from '../base/clock.ts';
 import type { Role } from './contract/io.ts';
 import type { AppendEntries, Message, PullResponse } from './contract/message.ts';
 import type { LogPosition, MemberId } from './contract/types.ts';
@@ -12,11 +12,11 @@ import {
   onVoteResponse,
   voteRejectionReason,
 } from './elections/election.ts';
+import { ownHealth } from './elections/health.ts';
 import { becomeFollower } from './elections/role-transitions.ts';
 import { onPullRequest } from './elections/serve-pull.ts';
 import { onAppend, onInstallSnapshot } from './replication/follower.ts';
 import { onAppendResponse } from './replication/leader.ts';
-import { ownHealth } from './elections/health.ts';
 import type { RaftState } from './state/raft-state.ts';
 
 type MessageOfType<T extends Message['type']> = Extract<Message, { readonly type: T }>;

@@ -1,57 +1,57 @@
-import type { Millis } from '../base/clock.ts';
-import type { Membership, MembershipAt } from './contract/membership.ts';
-import { hasEntriesToApply, takeEntriesToApply, onEntriesFetchedForApply } from './replication/apply.ts';
 import { invariant, unreachable } from '../base/assert.ts';
-import { startElectionTimer } from './elections/campaign-timer.ts';
-import type { RaftState } from './state/raft-state.ts';
+import type { Millis } from '../base/clock.ts';
+import {
+  type DurableState,
+  EMPTY_LIST,
+  type LeadershipStatus,
+  type LogWrite,
+  type RaftInput,
+  type RaftOptions,
+  type RaftOutput,
+} from './contract/io.ts';
+import type { Membership, MembershipAt } from './contract/membership.ts';
+import type { LogIndex, LogOutline, Term, TermRun, WriteSeq } from './contract/types.ts';
 import { dispatchMessage } from './dispatch.ts';
+import { startElectionTimer } from './elections/campaign-timer.ts';
 import {
   hasVoteRoundFailed,
   onElectionTimer,
   onVoteDurable,
   sendElectionMessages,
 } from './elections/election.ts';
-import { fingerprintOf } from './state/fingerprint.ts';
-import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
-import {
-  type DurableState,
-  type RaftInput,
-  type LeadershipStatus,
-  type RaftOutput,
-  type RaftOptions,
-  type LogWrite,
-  EMPTY_LIST,
-} from './contract/io.ts';
-import {
-  advanceCommit,
-  checkQuorum,
-  propose,
-  lastQuorumContactAt,
-  startReadIndex,
-} from './replication/leader.ts';
-import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
-import { RaftLog } from './log/log.ts';
-import { onProcessPaused } from './elections/process-pause.ts';
-import { ApplyProgress } from './state/apply-progress.ts';
 import { hasCaughtUp, refreshQuorumLatency } from './elections/health.ts';
-import { DiskLatencyEstimator } from './state/disk-latency.ts';
-import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
-import { onEntriesFetchedForPeer, replicate, cancelCompactedFetches } from './replication/replication.ts';
-import { sendFetchedPullEntries, requestStorageReadForPull } from './elections/serve-pull.ts';
-import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
-import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
-import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
-import { nextWakeAt } from './elections/wake-deadlines.ts';
 import {
+  endTransferIfDecided,
   sendTimeoutNow,
   stepDownIfRemovedOrStalled,
   transferLeadership,
-  endTransferIfDecided,
 } from './elections/leadership-transfer.ts';
-import { StepChecker } from './invariants/step-checker.ts';
+import { onLinkChange, onPartialMessage } from './elections/link-events.ts';
+import { onProcessPaused } from './elections/process-pause.ts';
 import { newFollower } from './elections/role-transitions.ts';
-import type { LogIndex, LogOutline, Term, TermRun, WriteSeq } from './contract/types.ts';
+import { requestStorageReadForPull, sendFetchedPullEntries } from './elections/serve-pull.ts';
+import { nextWakeAt } from './elections/wake-deadlines.ts';
+import { StepChecker } from './invariants/step-checker.ts';
+import { RaftLog } from './log/log.ts';
 import { WriteQueue } from './log/write-queue.ts';
+import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
+import { hasEntriesToApply, onEntriesFetchedForApply, takeEntriesToApply } from './replication/apply.ts';
+import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
+import {
+  advanceCommit,
+  checkQuorum,
+  lastQuorumContactAt,
+  propose,
+  startReadIndex,
+} from './replication/leader.ts';
+import { cancelCompactedFetches, onEntriesFetchedForPeer, replicate } from './replication/replication.ts';
+import { ApplyProgress } from './state/apply-progress.ts';
+import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
+import { DiskLatencyEstimator } from './state/disk-latency.ts';
+import { fingerprintOf } from './state/fingerprint.ts';
+import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
+import type { RaftState } from './state/raft-state.ts';
+import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
 
 /**
  * Raft without I/O: `step` updates the state, `drain` returns what may be sent, persisted and applied (io.ts).

@@ -1,10 +1,10 @@
 import type { Millis } from '../base/clock.ts';
-import type { RaftState, Leader } from './state/raft-state.ts';
 import type { Role } from './contract/io.ts';
 import type { Membership } from './contract/membership.ts';
 import type { NodeHealth } from './contract/message.ts';
+import type { LogIndex, LogPosition, MemberId, Term } from './contract/types.ts';
 import { mayReconfigure } from './members/reconfigure.ts';
-import type { LogIndex, MemberId, LogPosition, Term } from './contract/types.ts';
+import type { Leader, RaftState } from './state/raft-state.ts';
 
 /** A copy of the core's state, for operators and tests. */
 export interface RaftStatus {

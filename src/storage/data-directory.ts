@@ -10,69 +10,69 @@
 import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { Genesis, LogTail, NamedAddress } from '../wire/messages/peer-protocol.ts';
+import { errorCodeOf } from '../wire/thrown.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
 import {
   assertFeatureLevel,
   corruptError,
-  pathDeletedError,
   ioError,
+  pathDeletedError,
   unusableDirectoryError,
   wrongNodeError,
 } from './contract/errors.ts';
 import { chainStart } from './contract/hash-chain.ts';
 import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
+import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
+import {
+  describeReplacedDirectory,
+  hasOtherVoters,
+  isDataLoss,
+  replacedByRecoveredCluster,
+} from './directory/data-loss.ts';
 import {
   assertLogNeverWritten,
-  wrapIfDiskFailure,
-  toUnusableDirectoryError,
-  hasSnapshots,
   classifyDataDirectory,
   DELETED_DIRECTORY,
   findClusterEvidence,
+  hasSnapshots,
   LOG_DIRECTORY,
+  toUnusableDirectoryError,
+  wrapIfDiskFailure,
 } from './directory/directory-inspection.ts';
 import { assertKnownFormats } from './directory/format-check.ts';
 import {
   decodeIdentity,
-  type IdentityRecord,
   encodeIdentity,
   type ForkPoint,
   IDENTITY_FILE,
+  type IdentityRecord,
   newIdentity,
   normalizeGenesis,
   type ReplacedDirectory,
   type SurvivorRecord,
 } from './directory/identity.ts';
 import {
+  classifyLostDirectory,
+  type LostDirectory,
+  type LostDirectoryStatus,
+  lastSharedIndex,
+  type RetainedDirectory,
+  readLostDirectories,
+} from './directory/lost-directories.ts';
+import {
   decodePeerWriteCounts,
   encodePeerWriteCounts,
   PEER_WRITE_COUNTS_FILE,
   type PeerWriteCounts,
 } from './directory/peer-write-counts.ts';
-import {
-  hasOtherVoters,
-  isDataLoss,
-  describeReplacedDirectory,
-  replacedByRecoveredCluster,
-} from './directory/data-loss.ts';
-import {
-  classifyLostDirectory,
-  lastSharedIndex,
-  type RetainedDirectory,
-  type LostDirectory,
-  type LostDirectoryStatus,
-  readLostDirectories,
-} from './directory/lost-directories.ts';
-import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
 import { checkContents, checkPermissions } from './disk/check-open-files.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { assertWalComplete, openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
-import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
 import type { ScheduleTimer } from './log/watermark.ts';
+import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
-import { errorCodeOf } from '../wire/thrown.ts';
 
 /** How often a node that keeps a lost directory looks whether an operator has removed it. */
 const RETAINED_DIRECTORY_POLL_MS = 500;

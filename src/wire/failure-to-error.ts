@@ -1,6 +1,6 @@
 /** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
 import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-types.ts';
-import { QuorateError, errorWithHint } from './errors.ts';
+import { errorWithHint, QuorateError } from './errors.ts';
 
 export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
 

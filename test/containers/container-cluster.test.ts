@@ -11,7 +11,7 @@ import { attempt, linesOf, run } from '../support/engine/command.mjs';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { installPackage } from '../support/installed-package.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 
 const IN_DOCKER = { tags: ['docker', 'long'], timeout: 240_000 };
 const PATIENT = { timeoutMs: 30_000 };

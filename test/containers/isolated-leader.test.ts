@@ -4,12 +4,12 @@
  */
 import { expect } from 'vitest';
 
-import type { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
+import type { Cluster } from '../support/harness/cluster.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
-import { startCluster, type Containers } from './support/cluster.ts';
-import { testOverTrials, type Bound } from '../support/trials/trials.ts';
+import { type Bound, testOverTrials } from '../support/trials/trials.ts';
+import { type Containers, startCluster } from './support/cluster.ts';
 
 const DEADLINE_MS = 2_000;
 /** The time from the deadline until the caller gets the error on a busy machine. */

@@ -5,12 +5,12 @@
  */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
+import { BURST_BYTES } from '../../src/testing/containers/packet-filter.ts';
 import type { FaultNode, Proof } from '../support/faults/faultable-cluster.ts';
 import { link } from '../support/faults/faultable-cluster.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { report } from '../support/report.ts';
 import { Containers } from './support/cluster.ts';
-import { BURST_BYTES } from '../../src/testing/containers/packet-filter.ts';
 
 /** No process listens there. The filter counts a packet before the network reports that. */
 const DISCARD_PORT = 9;

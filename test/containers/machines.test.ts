@@ -4,15 +4,14 @@
  * @module-tag docker
  */
 import { readdir } from 'node:fs/promises';
-
 import { expect, test } from 'vitest';
 
-import type { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import type { FaultNode, NodeProof } from '../support/faults/faultable-cluster.ts';
-import { startCluster } from './support/cluster.ts';
+import type { Cluster } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import type { Containers } from './support/cluster.ts';
+import { startCluster } from './support/cluster.ts';
 
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_UNHEALTHY = 7;

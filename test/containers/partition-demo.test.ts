@@ -10,7 +10,7 @@ import { MUTANTS } from '../sim/mutants/mutants.mjs';
 import { run } from '../support/engine/command.mjs';
 import { Build } from '../support/mutation/build.mjs';
 import { report } from '../support/report.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 
 const EXAMPLE = 'examples/partition/main.mjs';
 const FALLBACK = 'The five nodes run in this process instead.';

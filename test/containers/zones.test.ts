@@ -6,9 +6,9 @@
  */
 import { expect, test } from 'vitest';
 
+import { quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, endpointsOf } from '../support/harness/cluster.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { quorate } from '../process/cli/cli-process.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';

@@ -8,17 +8,16 @@ import { randomBytes } from 'node:crypto';
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
-import { connect } from '../../src/client/index.ts';
 import { parseStatus } from '../../src/admin/status.ts';
-import { linesOf, run } from '../support/engine/command.mjs';
+import { connect } from '../../src/client/index.ts';
 import { LABEL } from '../support/engine/cleanup.mjs';
+import { linesOf, run } from '../support/engine/command.mjs';
 import { findProgram } from '../support/engine/system-packages.mjs';
 import { freePorts } from '../support/harness/free-ports.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 import { importNpmImage } from './support/npm-image.ts';
 
 const PROJECT = `quorate-${randomBytes(4).toString('hex')}`;

@@ -7,13 +7,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { expect, onTestFailed, test } from 'vitest';
 
 import { linesOf, run } from '../support/engine/command.mjs';
+import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { findProgram } from '../support/engine/system-packages.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { readText } from '../tidy/repository.ts';
 
 test('the compose file starts three healthy nodes with TLS, each of which has only its own key', async () => {

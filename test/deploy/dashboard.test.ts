@@ -6,9 +6,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { expect, onTestFinished, test } from 'vitest';
 
+import { quorate } from '../process/cli/cli-process.ts';
 import {
   type Cluster,
   type Database,
@@ -19,7 +19,6 @@ import {
 import { run } from '../support/engine/command.mjs';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { quorate } from '../process/cli/cli-process.ts';
 import { type Dashboard, openDashboard, type PanelValues, queryOf } from './support/dashboard.ts';
 
 const PATIENCE = { timeout: 30_000, interval: 250 };

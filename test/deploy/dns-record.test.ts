@@ -2,13 +2,12 @@
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-
 import { expect, test } from 'vitest';
 
-import { MAIN } from '../support/harness/local-node.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { RunningCommand } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
+import { MAIN } from '../support/harness/local-node.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));
 

@@ -4,16 +4,15 @@
  * @module-tag prometheus
  */
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { keys, put } from '../etcd/support/requests.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
 import { link } from '../support/faults/faultable-cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { firingAlerts, readMetrics } from './support/repeated-minute.ts';
 

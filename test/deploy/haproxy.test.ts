@@ -6,15 +6,14 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:https';
 import path from 'node:path';
-
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 
-import { Build } from '../support/mutation/build.mjs';
-import { freePorts } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
-import { startCluster, type Cluster } from '../support/cluster.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
+import { freePorts } from '../support/harness/free-ports.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { Build } from '../support/mutation/build.mjs';
 import { readText } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 

@@ -11,7 +11,7 @@ import { describe, expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { quorate } from '../process/cli/cli-process.ts';
-import { openBrowser, waitForText, TOLERATES_ONE } from '../process/console/browser.ts';
+import { openBrowser, TOLERATES_ONE, waitForText } from '../process/console/browser.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';

@@ -13,7 +13,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { quorate } from '../process/cli/cli-process.ts';
-import { click, openBrowser, waitForText, TOLERATES_ONE } from '../process/console/browser.ts';
+import { click, openBrowser, TOLERATES_ONE, waitForText } from '../process/console/browser.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, planCluster } from '../support/cluster.ts';
 import { readText } from '../tidy/repository.ts';
 import { startNginx } from './support/nginx.ts';

@@ -7,11 +7,10 @@ import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { RunningCommand } from '../process/cli/cli-process.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
 

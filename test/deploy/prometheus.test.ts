@@ -4,17 +4,16 @@
  */
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { run } from '../support/engine/command.mjs';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { METRICS } from '../../src/server/status/metric-definitions.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type LocalNode, planCluster } from '../support/cluster.ts';
+import { run } from '../support/engine/command.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { brokenLinks } from '../tidy/references.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 import { startProgram } from './support/program.ts';
 
 const DIRECTORY = path.join(ROOT, 'cluster/prometheus');

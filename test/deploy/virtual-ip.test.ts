@@ -3,7 +3,6 @@
  * @module-tag namespaces
  */
 import { fileURLToPath } from 'node:url';
-
 import { expect, test } from 'vitest';
 
 import { RunningCommand } from '../process/cli/cli-process.ts';

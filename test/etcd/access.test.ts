@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events';
 import { constants } from 'node:http2';
-
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
 import { type Fields, SecuredNode, tokenOf } from './support/secured-node.ts';

@@ -8,12 +8,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { RunningEtcdctl } from './support/etcdctl.ts';
 
 /** The groups of commands that the tests below run. */

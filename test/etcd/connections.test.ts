@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { etcdctl, RunningEtcdctl } from './support/etcdctl.ts';
 
 test('etcdctl watches, holds a lock, leads an election and keeps a lease', async () => {

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { pack } from 'msgpackr';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
 import { decodeServerFrame } from '../../src/wire/messages/client-codec.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
 import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { MEMBER_ADD, PUT, RANGE, type Rpc, TXN, WATCH } from '../support/etcd/methods.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { openSocketWithHello } from '../support/wire-client.ts';
 import { exact, type Fields } from './fuzz/requests.ts';
 import { responseOf } from './fuzz/transports.ts';

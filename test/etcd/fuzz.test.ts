@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/method-table.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';
 import { Comparison } from './support/comparison.ts';

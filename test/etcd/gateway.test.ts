@@ -1,5 +1,4 @@
 import { Agent, request } from 'node:http';
-
 import { expect, test } from 'vitest';
 
 import { type LocalNode, startCluster } from '../support/cluster.ts';

@@ -6,12 +6,11 @@ import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { type ClientHttp2Session, connect, constants, type Settings } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
-
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
-import { withPrefix } from '../support/etcd/grpc-frames.mjs';
 import { startCluster } from '../support/cluster.ts';
+import { withPrefix } from '../support/etcd/grpc-frames.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { SecuredNode, tokenOf } from './support/secured-node.ts';
 
 const MIB = 1024 * 1024;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpc from '../support/etcd/methods.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 
 const name = Buffer.from('job');
 const textOf = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();

@@ -1,11 +1,11 @@
 /** Login tokens, and calls without a valid one. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { waitFor } from '../support/harness/wait-for.mjs';
 
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { AUTHENTICATE, RANGE, STATUS, WATCH } from '../support/etcd/methods.ts';
 import { Cluster } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { EtcdClient } from './support/client.ts';
 import { keys } from './support/requests.ts';
 

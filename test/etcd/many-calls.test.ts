@@ -1,14 +1,13 @@
 /** What gRPC clients do with one connection: any `:authority`, many open calls, many cancelled ones. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { frame, withPrefix } from '../support/etcd/grpc-frames.mjs';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { bytes, keys, put } from './support/requests.ts';
 
 function connectTo({ nodes }: Cluster): EtcdConnection {

@@ -6,15 +6,14 @@
  */
 import { execFile } from 'node:child_process';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
 import { ProcessGroup } from '../support/harness/process-group.mjs';
 import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../support/programs/newest-etcd.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
+import { etcdToCompareAccess, newestEtcdctl } from '../support/programs/newest-etcd.mjs';
 
 interface Node {
   readonly id: string;

@@ -7,9 +7,10 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+
 import { parseEndpoint } from '../../src/wire/names/endpoints.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
 import { quorate } from '../process/cli/cli-process.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { EtcdProcess } from './support/etcd-process.ts';
 
 /** Its Base64 has no padding, and is the same in both alphabets. */

@@ -4,10 +4,10 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpcs from '../support/etcd/methods.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { bytes } from './support/requests.ts';
 
 const REQUIRE_LEADER = { hasleader: 'true' };

@@ -5,9 +5,9 @@
  */
 import { expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { EtcdProcess } from './support/etcd-process.ts';
 
 const CHECKS = ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner', 'unknown', ''];

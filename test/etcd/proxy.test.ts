@@ -5,12 +5,12 @@
  */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
-import { ProcessGroup } from '../support/harness/process-group.mjs';
-import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
+import { ProcessGroup } from '../support/harness/process-group.mjs';
+import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
 import { keys, put } from './support/requests.ts';
 
 test('through grpc-proxy every put succeeds, and a watch reports each', async () => {

@@ -7,13 +7,10 @@
 import { sample } from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { Compare } from '../../src/etcd/schema/kv.ts';
 import type { WatchCreateRequest } from '../../src/etcd/schema/watch.ts';
-import { Comparison } from './support/comparison.ts';
-import { LAST_KEY } from './support/transcript.ts';
-import { bytes, compares, keys, ops, put } from './support/requests.ts';
+import { anyEtcdCall } from '../support/etcd/arbitrary-calls.ts';
 import {
   COMPACT,
   DELETE,
@@ -26,7 +23,10 @@ import {
   TIME_TO_LIVE,
   TXN,
 } from '../support/etcd/methods.ts';
-import { anyEtcdCall } from '../support/etcd/arbitrary-calls.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { Comparison } from './support/comparison.ts';
+import { bytes, compares, keys, ops, put } from './support/requests.ts';
+import { LAST_KEY } from './support/transcript.ts';
 
 let both: Comparison;
 /** At the beginning of the test. */

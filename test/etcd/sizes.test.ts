@@ -5,16 +5,15 @@
  * @module-tag long
  */
 import { createHash } from 'node:crypto';
-
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { RequestOp } from '../../src/etcd/schema/kv.ts';
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdConnection, Rejection } from '../support/etcd/connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from '../support/etcd/methods.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { EtcdProcess } from './support/etcd-process.ts';
 import { keys, ops, put } from './support/requests.ts';
 

@@ -7,10 +7,10 @@ import { expect, test } from 'vitest';
 import {
   attackNamed,
   attackNames,
-  violationsOf,
   missesOf,
   runAnonymously,
   runAttack,
+  violationsOf,
 } from '../support/attacks/attack.mjs';
 import { testOverTrials } from '../support/trials/trials.ts';
 

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 
 import { quorate } from '../process/cli/cli-process.ts';
-import { startCluster, type Database } from '../support/cluster.ts';
+import { type Database, startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 

@@ -1,9 +1,9 @@
 /** @module-tag long */
 import { expect } from 'vitest';
 
-import { ElectionTrial } from '../support/trials/election-trial.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
+import { ElectionTrial } from '../support/trials/election-trial.mjs';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 const TTL_MS = 1_000;

@@ -3,14 +3,13 @@
  * @module-tag long
  */
 import { setImmediate as turn } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import type { ClientOperation } from '../../src/sim/linearizability/index.ts';
-import { startCluster, type Cluster } from '../support/cluster.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
 import { FollowedRange } from '../support/etcd/followed-range.ts';
 import { RecordedClient } from '../support/etcd/recorded-client.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { report } from '../support/report.ts';
 import { auditLogs, readStoredLog } from '../support/scenarios/log-audit.ts';
 import { verifyHistory } from '../support/scenarios/verdict.ts';

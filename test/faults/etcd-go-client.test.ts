@@ -8,13 +8,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-
 import { beforeAll, expect, test } from 'vitest';
 
-import { buildGoProgram } from '../support/programs/go-programs.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { buildGoProgram } from '../support/programs/go-programs.mjs';
 import { report } from '../support/report.ts';
 
 /** As in etcd-go-client.go. */

@@ -9,7 +9,6 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { EtcdClient } from '../etcd/support/client.ts';

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 
-import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials/trials.ts';
 import { runs } from '../support/runs.ts';
+import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.mjs';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The number of failovers in each trial. */
 const FAILOVERS = runs(3);

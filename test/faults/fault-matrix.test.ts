@@ -2,11 +2,12 @@
  * @module-tag linux
  * @module-tag long
  */
-import { Cluster } from '../support/harness/cluster.mjs';
-import { ROWS } from './matrix/rows.ts';
-import { withFaults } from '../support/faults/with-faults.ts';
+
 import type { FaultName } from '../support/faults/faultable-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
+import { ROWS } from './matrix/rows.ts';
 
 /**
  * The scenarios that do not run in containers (test/containers/fault-matrix.test.ts), a failing sync, jumping clocks

@@ -1,9 +1,9 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../support/harness/cluster.mjs';
-import { withFaults } from '../support/faults/with-faults.ts';
 import { link } from '../support/faults/faultable-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
 
 const TEN_MEGABIT_BYTES = 1_250_000;
 

@@ -3,9 +3,9 @@ import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp } from '../support/agreement.ts';
-import { startCluster, type Cluster, type Database, type LocalNode } from '../support/cluster.ts';
+import { type Cluster, type Database, type LocalNode, startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials, type Bound } from '../support/trials/trials.ts';
+import { type Bound, testOverTrials } from '../support/trials/trials.ts';
 
 const DEADLINE = { timeoutMs: 2_000 };
 /** Time from the deadline until the principal gets the error on a busy machine. */

@@ -1,12 +1,12 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { parseEndpoint } from '../../src/wire/names/endpoints.ts';
 import { connect } from '../../src/client/index.ts';
+import { parseEndpoint } from '../../src/wire/names/endpoints.ts';
 import { type LocalNode, planCluster } from '../support/cluster.ts';
 import { Lane } from '../support/faults/lane.ts';
 import { LinkProxy } from '../support/faults/link-proxy.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { startZones } from '../support/zones.ts';

@@ -6,11 +6,11 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 
 const PATIENT = { timeoutMs: 30_000 };
 

@@ -5,12 +5,11 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-
 import { expect, test } from 'vitest';
 
-import { MachineRoom } from '../support/powercuts/disks.mjs';
-import { runPowerCuts, type Plan, type Verdict } from '../support/powercuts/run-power-cuts.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
+import { MachineRoom } from '../support/powercuts/disks.mjs';
+import { type Plan, runPowerCuts, type Verdict } from '../support/powercuts/run-power-cuts.mjs';
 import { report } from '../support/report.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', import.meta.url));

@@ -5,14 +5,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import { connect } from '../../src/client/index.ts';
 import { recover } from '../../src/server/restore/recovery/procedure.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import type { Database, LocalNode } from '../support/cluster.ts';
+import { endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { lostPuts } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';

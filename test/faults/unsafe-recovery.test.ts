@@ -5,13 +5,13 @@
 import { cp, rename, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
 import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
 import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
+import { endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { startZones } from '../support/zones.ts';
 
 const SLOW = { timeout: 180_000 };

@@ -6,15 +6,15 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
+import type { Outcome } from '../support/watch-audit/scenarios.ts';
 import {
-  manyWatches,
   farBehind,
+  manyWatches,
   servingNodesFail,
   snapshotInstalled,
 } from '../support/watch-audit/scenarios.ts';
-import type { Outcome } from '../support/watch-audit/scenarios.ts';
 import { Writers } from '../support/watch-audit/writers.ts';
-import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];

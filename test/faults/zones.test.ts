@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { expect } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
 import type { Db } from '../../src/client/index.ts';
 import type { LocalNode } from '../support/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';

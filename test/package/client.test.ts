@@ -5,23 +5,22 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cp, readdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
-
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { run } from '../support/engine/command.mjs';
-import { CLIENT, listOfPackages } from '../support/list-of-packages.mjs';
 import { startDemo } from '../support/demo.ts';
+import { run } from '../support/engine/command.mjs';
 import {
   examplesIn,
+  type InstalledPackage,
   installBothPackages,
   installClient,
-  type InstalledPackage,
 } from '../support/installed-package.ts';
+import { CLIENT, listOfPackages } from '../support/list-of-packages.mjs';
 import { record } from '../tidy/manifest.ts';
-import { paths, ROOT } from '../tidy/repository.ts';
 import { brokenLinksIn } from '../tidy/references.ts';
+import { paths, ROOT } from '../tidy/repository.ts';
 
 const TSC = path.join(ROOT, 'node_modules/.bin/tsc');
 

@@ -7,8 +7,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freePorts } from '../support/harness/free-ports.mjs';
-import { installPackage, type InstalledPackage } from '../support/installed-package.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { type InstalledPackage, installPackage } from '../support/installed-package.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 
 function examplesOf(page: string): readonly string[] {
   return [...readText(page).matchAll(/```[jt]s\n([\s\S]*?)```/gu)].map(([, code = '']) => code);

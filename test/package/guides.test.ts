@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { startDemo } from '../support/demo.ts';
-import { installBothPackages, type InstalledPackage } from '../support/installed-package.ts';
+import { type InstalledPackage, installBothPackages } from '../support/installed-package.ts';
 import { storeLibraries } from '../support/store-libraries.ts';
 import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 

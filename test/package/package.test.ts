@@ -1,17 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { mkdir, readFile, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
-
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { listOfPackages } from '../support/list-of-packages.mjs';
 import { startDemo } from '../support/demo.ts';
-import { examplesIn, installPackage, type InstalledPackage } from '../support/installed-package.ts';
+import { examplesIn, type InstalledPackage, installPackage } from '../support/installed-package.ts';
+import { listOfPackages } from '../support/list-of-packages.mjs';
 import { record } from '../tidy/manifest.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
 import { brokenLinksIn } from '../tidy/references.ts';
+import { ROOT, readText } from '../tidy/repository.ts';
 
 const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md)$/u,

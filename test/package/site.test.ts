@@ -12,7 +12,7 @@ import { beforeAll, expect, test } from 'vitest';
 
 import { checkLayout, openBrowser } from '../process/console/browser.ts';
 import { ENTRY_POINTS } from '../tidy/manifest.ts';
-import { paths, readText, ROOT } from '../tidy/repository.ts';
+import { paths, ROOT, readText } from '../tidy/repository.ts';
 
 const DOCS = path.join(ROOT, 'docs');
 const SITE = 'docs/dist/site';

@@ -7,10 +7,10 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-import { installBothPackages, type InstalledPackage } from '../support/installed-package.ts';
+import { type InstalledPackage, installBothPackages } from '../support/installed-package.ts';
 import { storeLibraries } from '../support/store-libraries.ts';
 import { record } from '../tidy/manifest.ts';
-import { paths, readText, ROOT } from '../tidy/repository.ts';
+import { paths, ROOT, readText } from '../tidy/repository.ts';
 
 const PACKAGES = ['quorate', 'quorate-client'];
 const PEERS = ['express-session', 'express-rate-limit', 'keyv'];

@@ -1,5 +1,6 @@
 /** Builds the current source once for all files of this project. */
 import type { TestProject } from 'vitest/node';
+
 import { Build } from '../support/mutation/build.mjs';
 
 declare module 'vitest' {

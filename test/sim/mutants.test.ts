@@ -1,7 +1,8 @@
 import { afterAll, expect, inject, test } from 'vitest';
-import { MutationRunner, lineOf, type Result, summaryOf } from '../support/mutation/mutation-runner.mjs';
+
+import { lineOf, MutationRunner, type Result, summaryOf } from '../support/mutation/mutation-runner.mjs';
 import type { Mutant } from './mutants/mutant.mjs';
-import { mutantNamed, MUTANTS } from './mutants/mutants.mjs';
+import { MUTANTS, mutantNamed } from './mutants/mutants.mjs';
 
 /** `npm test` runs these. Nearly every seed finds them. */
 const QUICK = ['kv-conflict-takes-revision', 'raft-ack-before-fsync'].map(mutantNamed);

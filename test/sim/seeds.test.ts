@@ -3,11 +3,12 @@
  * `QUORATE_SEED` adds fresh ones. All run in the same two processes, because V8 needs long to compile the simulator.
  */
 import { afterAll, expect, inject, test } from 'vitest';
-import { SeedProcess, seedRange } from '../support/mutation/run-seeds.mjs';
-import type { Held, Job, Options } from '../support/mutation/run-seeds.mjs';
+
+import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from '../../src/sim/index.ts';
 import { LIMIT_EVENTS } from '../../src/sim/invariants/service/byte-limits.ts';
 import { IMPAIRMENT_EVENTS } from '../../src/sim/swarm/checks/impairment-audit.ts';
-import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from '../../src/sim/index.ts';
+import type { Held, Job, Options } from '../support/mutation/run-seeds.mjs';
+import { SeedProcess, seedRange } from '../support/mutation/run-seeds.mjs';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
 

@@ -1,6 +1,7 @@
 /** Generates frames with arbitrary values that no real message has. */
+
+import type { DecodeResult, FrameLimits } from '../../src/wire/frames/decoding.ts';
 import * as frames from '../../src/wire/frames/frame.ts';
-import type { FrameLimits, DecodeResult } from '../../src/wire/frames/decoding.ts';
 import type { Shape } from '../../src/wire/frames/shape.ts';
 import type { WireValue } from '../../src/wire/frames/wire-value.ts';
 

@@ -3,8 +3,8 @@ import { mkdtemp, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { type Cluster, type LocalNode, planCluster } from './cluster.ts';
 import { Leftovers } from './harness/leftovers.mjs';
-import { planCluster, type Cluster, type LocalNode } from './cluster.ts';
 import { SmallDisk } from './small-disk.ts';
 
 export class ClusterOnDisks implements AsyncDisposable {

@@ -1,6 +1,7 @@
 /** Changes a valid frame as a faulty or hostile sender could. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 
 type Corruption =
   | { readonly type: 'flip'; readonly at: number; readonly bit: number }

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
+import { record } from '../tidy/manifest.ts';
 import { isFree } from './harness/free-ports.mjs';
 import { Leftovers } from './harness/leftovers.mjs';
-import { record } from '../tidy/manifest.ts';
 
 /** Runs `quorate demo --no-shell` until disposal. */
 export interface Demo extends AsyncDisposable {

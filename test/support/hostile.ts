@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-
 import { WebSocket } from 'ws';
 
 /** The longest time until a node closes a bad connection. The deadline for the first frame is 5 s. */

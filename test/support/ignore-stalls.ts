@@ -1,5 +1,4 @@
 import { performance } from 'node:perf_hooks';
-
 import { onTestFinished } from 'vitest';
 
 const MAX_STEP_MS = 10;

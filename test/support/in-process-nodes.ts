@@ -1,11 +1,12 @@
 /** Runs nodes in this process, so that a test can read their memory. Sockets, LevelDB and files are real. */
 import { expect } from 'vitest';
-import { Cluster } from './harness/cluster.mjs';
-import { waitFor } from './harness/wait-for.mjs';
+
 import { resolveSettings } from '../../src/server/config/resolve.ts';
-import { systemHost } from '../../src/server/node/system-host.ts';
 import type { RunningNode } from '../../src/server/node/node.ts';
 import { openNode } from '../../src/server/node/open-node.ts';
+import { systemHost } from '../../src/server/node/system-host.ts';
+import { Cluster } from './harness/cluster.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 
 const HOST = {
   ...systemHost,

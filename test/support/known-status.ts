@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+
 import { type MemberStatus, type NodeStatus, statusSchema } from '../../src/admin/status.ts';
 
 const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };

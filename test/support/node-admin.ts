@@ -3,10 +3,10 @@ import { NodeAdmin, type NodeAdminDeps } from '../../src/server/admin/node-admin
 import { systemHost } from '../../src/server/node/system-host.ts';
 import { RecentEvents } from '../../src/server/runtime/events/recent-events.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
+import { DEFAULT_LIMITS } from '../../src/wire/node-defaults.ts';
 import { accessStateOf } from './access-rules.ts';
 import { httpBodies } from './http-bodies.ts';
 import { knownStatus } from './known-status.ts';
-import { DEFAULT_LIMITS } from '../../src/wire/node-defaults.ts';
 
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 

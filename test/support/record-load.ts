@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 
 import type { Database } from './cluster.ts';
-import { Milestones, type Milestone } from './milestones.ts';
+import { type Milestone, Milestones } from './milestones.ts';
 import { createOnce } from './settled-write.ts';
 
 export const MIME_PREFIX = 'mime/';

@@ -1,6 +1,6 @@
 import { systemClock } from '../../src/base/system-clock.ts';
-import { Scheduler, type SchedulerOptions } from '../../src/server/scheduling/scheduler.ts';
 import { MIN_STEP_US } from '../../src/kv/cost/meter.ts';
+import { Scheduler, type SchedulerOptions } from '../../src/server/scheduling/scheduler.ts';
 
 export const hostClock: SchedulerOptions['clock'] = {
   now: systemClock.now,

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 
-import { waitFor } from './harness/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import type { Database } from './cluster.ts';
+import { waitFor } from './harness/wait-for.mjs';
 import { lostPuts } from './put-load.ts';
 
 const WRITERS = 16;

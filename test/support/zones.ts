@@ -7,13 +7,13 @@
  */
 import { expect } from 'vitest';
 
-import { endpointsOf } from './harness/cluster.mjs';
-import { waitFor } from './harness/wait-for.mjs';
 import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, type LocalNode, startCluster } from './cluster.ts';
 import { type Condition, HOLD, PASS } from './faults/lane.ts';
 import { CLIENTS, PeerNetwork } from './faults/peer-network.ts';
 import { withFaults } from './faults/with-faults.ts';
+import { endpointsOf } from './harness/cluster.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 
 export interface ZoneOptions {
   /**

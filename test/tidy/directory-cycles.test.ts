@@ -1,6 +1,5 @@
 /** The linter finds cycles of files. Directories can import each other without one. */
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
 import { importsOf, reachedFrom } from './imports.ts';

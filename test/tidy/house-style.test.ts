@@ -1,7 +1,6 @@
 /** The conventions for which the linter has no rule. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
 import { codeFiles, directoriesIn, paths, ROOT } from './repository.ts';

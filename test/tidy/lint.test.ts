@@ -1,6 +1,5 @@
 /** A wrong pattern in .oxlintrc.json, or a later entry for the same files, turns a rule off silently. */
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
 import { lint } from './lint.ts';

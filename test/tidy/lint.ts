@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { readText, ROOT, type SourceFile } from './repository.ts';
+import { ROOT, readText, type SourceFile } from './repository.ts';
 
 interface Diagnostic {
   readonly filename: string;

@@ -1,11 +1,11 @@
 /** `npm test` plants only a few of the mutants, so it would find a row that no longer fits the code only by chance. */
 import { expect, test } from 'vitest';
 
-import { type Edit, editedSources } from '../support/mutation/edits.mjs';
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/mutants/canaries.mjs';
 import { editsOf } from '../sim/mutants/mutant.mjs';
 import { MUTANTS } from '../sim/mutants/mutants.mjs';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/mutants/canaries.mjs';
+import { type Edit, editedSources } from '../support/mutation/edits.mjs';
 import { paths } from './repository.ts';
 
 function complaints(where: string, edits: readonly Edit[]): readonly string[] {

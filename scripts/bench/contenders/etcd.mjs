@@ -2,9 +2,9 @@
 import { fileURLToPath } from 'node:url';
 
 import { run } from '../../../test/support/engine/command.mjs';
-import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.mjs';
-import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
+import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
+import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.mjs';
 import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));

@@ -38,8 +38,8 @@
  */
 import { GO } from '../../../test/support/programs/go-programs.mjs';
 import { THIS_CHECKOUT } from '../checkout.mjs';
-import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startCopies, startEcho, startLevel } from './baselines.mjs';
+import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startQuorate } from './quorate.mjs';
 
 /** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */

@@ -2,9 +2,9 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { freePorts } from '../../../test/support/harness/free-ports.mjs';
 import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
-import { freePorts } from '../../../test/support/harness/free-ports.mjs';
 import { withFsyncDelay } from './delay-fsync.mjs';
 
 /**

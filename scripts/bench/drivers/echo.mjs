@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-
 import { WebSocket } from 'ws';
 
 /**

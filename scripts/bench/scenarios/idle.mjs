@@ -1,7 +1,7 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { exactCpuMs, resetPeakRss, peakRssMib, watchGibPerDay } from '../processes.mjs';
+import { exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.mjs';
 
 const IDLE_MS = 3_000;
 const LEASE_TTL_MS = 20_000;

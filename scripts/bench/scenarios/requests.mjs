@@ -3,7 +3,7 @@
  * workloads use the followers instead.
  */
 import { EARLY_MS } from '../generator.mjs';
-import { resetPeakRss, peakRssMib } from '../processes.mjs';
+import { peakRssMib, resetPeakRss } from '../processes.mjs';
 
 /**
  * @param {Partial<import('../load.mjs').Order> & { through?: 'followers' }} options

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { keyChooser, keyOf } from '../keys.mjs';
-import { MISSED_PUTS, WAIT_TIMEOUT_MS, startAndAwaitKey } from './catch-up.mjs';
+import { MISSED_PUTS, startAndAwaitKey, WAIT_TIMEOUT_MS } from './catch-up.mjs';
 import { withClients } from './clients.mjs';
 
 const PUTS_IN_FLIGHT = 64;

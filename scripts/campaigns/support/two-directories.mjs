@@ -1,5 +1,4 @@
 import { cp } from 'node:fs/promises';
-
 import { connect } from 'quorate';
 
 import { Cluster } from '../../../test/support/harness/cluster.mjs';

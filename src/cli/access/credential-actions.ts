@@ -2,21 +2,22 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
-import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
+
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
+import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
+import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
+import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
-import type { Io } from '../terminal/io.ts';
-import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
 import { withInputFile } from '../terminal/files.ts';
-import { promptForLine, confirm } from '../terminal/prompt.ts';
-import { printChanges, requireName } from './rule-actions.ts';
+import type { Io } from '../terminal/io.ts';
+import { confirm, promptForLine } from '../terminal/prompt.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
+import { printChanges, requireName } from './rule-actions.ts';
 
 export interface PasswordFlags {
   readonly remove?: boolean;

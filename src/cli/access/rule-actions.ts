@@ -1,5 +1,13 @@
 /** The commands of `quorate access` that concern the rules as a whole. */
 import { buffer } from 'node:stream/consumers';
+
+import { AccessState } from '../../kv/access/access-state.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import { diffRules } from '../../kv/access/difference.ts';
+import { grantToPermissions } from '../../kv/access/permissions.ts';
+import { NO_RULES } from '../../kv/access/rules.ts';
+import { applyChanges } from '../../kv/access/rules-draft.ts';
+import { describeChanges } from '../../server/access/authorization/change-descriptions.ts';
 import { describeDenial } from '../../server/access/authorization/rejections.ts';
 import {
   parseAccessName,
@@ -8,22 +16,15 @@ import {
   type RulesFile,
   rulesFromFile,
 } from '../../server/access/authorization/rules-parser.ts';
-import { describeChanges } from '../../server/access/authorization/change-descriptions.ts';
 import { formatRules } from '../../server/access/authorization/rules-printer.ts';
-import { AccessState } from '../../kv/access/access-state.ts';
-import type { AccessChange } from '../../kv/access/changes.ts';
-import { diffRules } from '../../kv/access/difference.ts';
-import { grantToPermissions } from '../../kv/access/permissions.ts';
-import { applyChanges } from '../../kv/access/rules-draft.ts';
-import { NO_RULES } from '../../kv/access/rules.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
+import { inputName } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
 import { confirm } from '../terminal/prompt.ts';
-import { inputName } from '../terminal/files.ts';
 import { parseText, readTextBytes } from '../terminal/text-input.ts';
+import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;

@@ -1,6 +1,7 @@
 /** The action of `bench`: a closed loop, in which each of several workers sends its next request after the previous response. */
 import { randomBytes } from 'node:crypto';
 import { createHistogram } from 'node:perf_hooks';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { connect } from '../../client/index.ts';

@@ -1,8 +1,9 @@
 /** Defines `bench`. */
 import { type Command, Option } from 'commander';
+
 import { UNITS } from '../../base/units.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import { choiceParser, integerParser, parseDuration, utf8Parser, quantityParser } from '../command/flags.ts';
+import { choiceParser, integerParser, parseDuration, quantityParser, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { BenchFlags, BenchOperation } from './bench.ts';
 

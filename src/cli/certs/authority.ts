@@ -2,12 +2,13 @@
  * Loads or creates the certificate authority (CA) in the output directory of `quorate certs`. An existing CA may come from
  * an earlier run, or may have been put there by the operator.
  */
-import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { canSign, issueCertificate, type CertificateWithKey } from './certificate.ts';
+import { type CertificateWithKey, canSign, issueCertificate } from './certificate.ts';
 import { readTextIfExists, throwWriteError, writeAtomically } from './file-io.ts';
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */

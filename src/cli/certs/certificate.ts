@@ -3,11 +3,13 @@
  * certificates, but has no API to create a certificate. Keys use the curve P-256, which all TLS versions support. A
  * handshake with P-256 is ten times faster than with RSA.
  */
-import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+
 import type { KeyObject } from 'node:crypto';
+import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+
 import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
 
 export interface CertificateWithKey {

@@ -1,5 +1,6 @@
 /** Defines `certs`, which writes the directories of nodes and clients. */
 import { type Command, Option } from 'commander';
+
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { applyEnvVariables, parseDirectoryPath, quantityParser } from '../command/flags.ts';

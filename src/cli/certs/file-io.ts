@@ -1,7 +1,8 @@
 /** Reads and writes the files of `quorate certs`. */
 import { chmod, readdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { errorWithHint } from '../../wire/errors.ts';
+
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 
 /** Returns the text of a file; null if the file does not exist. */

@@ -1,6 +1,7 @@
 /** `certs`: creates a directory for each node and client, with its certificate, its key and the CA certificate. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { TLS_FILES } from '../../wire/defaults.ts';
 import type { Output } from '../terminal/output.ts';
 import { loadAuthority, loadOrCreateAuthority, toPem } from './authority.ts';

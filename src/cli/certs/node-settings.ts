@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+
 import { readSettingsFile, resolveSettings } from '../../server/config/resolve.ts';
-import { name, peers as peersKind } from '../../server/config/setting-kinds.ts';
 import type { HostPort, PeerAddress } from '../../server/config/setting-kinds.ts';
+import { name, peers as peersKind } from '../../server/config/setting-kinds.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';

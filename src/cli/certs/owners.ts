@@ -1,11 +1,12 @@
 /** Decides for which nodes and clients `quorate certs` issues certificates, and with which names. */
 import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import { peers, hostName, listOf, name } from '../../server/config/setting-kinds.ts';
+
+import { hostName, listOf, name, peers } from '../../server/config/setting-kinds.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
-import { isServerCertificate, type CertificateSubject } from './certificate.ts';
+import { type CertificateSubject, isServerCertificate } from './certificate.ts';
 import { listDirectories, readTextIfExists } from './file-io.ts';
 
 /** Host names that every node's certificate includes, so that local clients can connect. */

@@ -4,10 +4,11 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import path from 'node:path';
+
 import { listOf, name as nameKind } from '../../server/config/setting-kinds.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import type { Output } from '../terminal/output.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
+import type { Output } from '../terminal/output.ts';
 import { readTextIfExists, writeAtomically } from './file-io.ts';
 
 const ISSUED_FILE = 'issued.txt';

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
 import { writeAtomically } from './file-io.ts';
 import { type PlannedNode, SETTINGS_FILE } from './node-settings.ts';

@@ -5,9 +5,9 @@ import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
+import type { RequestContext } from './connection.ts';
 import { fetchClusterReport } from './fetch-status.ts';
 import { eligibleEndpoints } from './follow-cluster.ts';
-import type { RequestContext } from './connection.ts';
 import { createRequestSender } from './node-client.ts';
 
 /** Returns a client that chooses its nodes. A `recent` report serves for its first choice, which saves the requests. */

@@ -1,6 +1,7 @@
 /** A cluster's endpoints and credentials, as given by flags or environment variables. */
 import { Agent } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
+
 import type { ConnectOptions } from '../../client/index.ts';
 import { hasTlsScheme } from '../../wire/names/endpoints.ts';
 

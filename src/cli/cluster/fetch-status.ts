@@ -1,12 +1,12 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
 import { requestFailureKind } from '../../admin/failures.ts';
-import { SPLIT_BRAIN_HINT, describeSplitBrain } from '../../health/cluster-identity.ts';
-import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
-import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { isConnectedTo, type MemberStatus } from '../../admin/status.ts';
+import { describeSplitBrain, SPLIT_BRAIN_HINT } from '../../health/cluster-identity.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
+import { findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { type ConnectionSettings, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';

@@ -1,16 +1,16 @@
 /** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
 import { SEED_TIMEOUT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { type Lineage, compareLineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
+import { compareLineage, findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
+import type { ConnectionSettings } from './connection.ts';
 import {
+  buildSingleClusterReport,
+  excludeSuperseded,
   fetchAllStatuses,
   fetchNodeStatus,
   listEndpoints,
-  buildSingleClusterReport,
   type StatusResult,
-  excludeSuperseded,
 } from './fetch-status.ts';
-import type { ConnectionSettings } from './connection.ts';
 
 const MAX_KNOWN_CLUSTERS = 64;
 

@@ -1,5 +1,6 @@
 /** Formats findings for a terminal, in the same way for `doctor` and `status`. */
 import type { Command } from 'commander';
+
 import { FINDING_CAUSES, type Finding } from '../../health/finding-causes.ts';
 import { withFlags } from '../../health/suggested-commands.ts';
 import { escapeControlCharacters, shellQuote } from '../../wire/bytes/printable.ts';

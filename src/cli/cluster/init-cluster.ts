@@ -1,19 +1,20 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
-import { systemClock } from '../../base/system-clock.ts';
-import { sleep } from '../../base/wait.ts';
+
 import { withOutcome } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { describePeerMismatch, formatMemberIds, SPLIT_BRAIN_HINT } from '../../health/cluster-identity.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import {
-  describeFailures,
   DEFAULT_ENDPOINTS,
+  describeFailures,
   formatEndpoint,
   parseEndpoints,
 } from '../../wire/names/endpoints.ts';
 import type { ConnectionSettings } from './connection.ts';
-import { type StatusResult, fetchNodeStatus } from './fetch-status.ts';
+import { fetchNodeStatus, type StatusResult } from './fetch-status.ts';
 import { nodeClient } from './node-client.ts';
 
 export type InitResult = ResponseOf<'init'>;

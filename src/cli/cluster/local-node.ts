@@ -1,6 +1,7 @@
 /** Finds the node that runs in this container, or that is installed on this host. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import * as v from 'valibot';
+
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Io } from '../terminal/io.ts';
 

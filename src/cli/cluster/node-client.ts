@@ -1,6 +1,7 @@
 /** Connects `AdminClient` to `node:http`. `fetch` blocks some ports that a node may listen on. */
 import { type IncomingMessage, request as requestPlainly } from 'node:http';
 import { request as requestSecurely } from 'node:https';
+
 import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/dns-lookup.ts';

@@ -1,19 +1,20 @@
 /** Prints the nodes of a cluster as a table, then why nodes do not serve, then the zones and the findings. */
+
+import { isLowOnDisk, type NodeStatus } from '../../admin/status.ts';
 import type { ClusterHealth } from '../../health/diagnose.ts';
 import { formatDuration, formatFreeSpace, formatSize } from '../../health/format.ts';
 import {
   type ClusterReport,
-  type NodeReport,
   currentMembers,
   displayStateOf,
+  type NodeReport,
   progressOf,
 } from '../../health/report.ts';
-import { isLowOnDisk, type NodeStatus } from '../../admin/status.ts';
-import { formatFindings } from './format-findings.ts';
-import { formatZones } from './format-zones.ts';
 import { type Column, selectFittingColumns } from '../terminal/columns.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
+import { formatFindings } from './format-findings.ts';
+import { formatZones } from './format-zones.ts';
 
 /** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
 function formatValueSizes({ values: { memoryBytes, coldBytes } }: NodeStatus): string {

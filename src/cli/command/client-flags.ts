@@ -1,17 +1,19 @@
 /** The flags that all client commands share, and the connection that is made from them. */
-import { buffer } from 'node:stream/consumers';
+
 import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
+
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
-import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
-import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
+import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
+import { hasColor, withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { OUTPUT_FORMATS, Output, type OutputFormat } from '../terminal/output.ts';
-import { credentialsOf, type ConnectionSettings } from '../cluster/connection.ts';
 import type { CommandContext } from './context.ts';
+import { applyEnvVariables, choiceParser, envFlag, parseDirectoryPath, parseDuration } from './flags.ts';
 
 export interface ClientFlags extends Partial<ConnectionSettings> {
   readonly timeout?: number;

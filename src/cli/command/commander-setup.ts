@@ -1,5 +1,6 @@
 /** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
 import type { Command, CommanderError } from 'commander';
+
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';

@@ -1,10 +1,11 @@
 /** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
 import type { Command } from 'commander';
+
 import type { Db } from '../../client/index.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { RequestContext } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
-import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 
 export interface CommandContext extends RequestContext {
   readonly db: Db;

@@ -2,11 +2,12 @@
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import * as v from 'valibot';
+
 import { shellQuote } from '../../wire/bytes/printable.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 
 export const CONNECTION_FIELDS = ['endpoints', 'tls', 'accessToken', 'user'] as const;
 export type NamedContext = Pick<ConnectionSettings, (typeof CONNECTION_FIELDS)[number]>;

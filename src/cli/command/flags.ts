@@ -3,10 +3,11 @@
  * as `QUORATE_TIMEOUT=3s` for `--timeout 3s`. The flags of a single call have none, so that the environment cannot
  * change what a command in a script reads or writes.
  */
-import { InvalidArgumentError, Option, type Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+
 import { describeRange, parseQuantity, type Quantity } from '../../base/units.ts';
-import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 
 const variables = new WeakMap<Option, string>();
 const choices = new WeakMap<object, readonly string[]>();

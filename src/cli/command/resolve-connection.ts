@@ -10,12 +10,13 @@
  * A login in the URL of --endpoints or QUORATE_ENDPOINTS ranks after the flags, and before the variables.
  */
 import type { Command } from 'commander';
+
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { credentialsFromUrl, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
-import { credentialsFromUrl, stripUrlCredentials } from '../../wire/names/endpoints.ts';
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
 

@@ -1,6 +1,7 @@
 /** Finds in the table of commands what can complete the last word of a line. */
 import type { Command, Option } from 'commander';
-import { findCommand, collectOptions, splitLine } from '../command/command-words.ts';
+
+import { collectOptions, findCommand, splitLine } from '../command/command-words.ts';
 import { readContexts } from '../command/contexts-file.ts';
 import { choicesOf } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';

@@ -1,5 +1,6 @@
 /** Defines `completion`, which prints a script for a shell, and the hidden command that this script calls. */
 import type { Command } from 'commander';
+
 import { choiceParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { completionCandidates } from './candidates.ts';

@@ -1,6 +1,7 @@
 /** The actions of `context …`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { credentialsFromUrl, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import {

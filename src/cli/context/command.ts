@@ -1,5 +1,6 @@
 /** Defines `context …`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import type { NamedContext } from '../command/contexts-file.ts';
 import { applyEnvVariables, parseDirectoryPath } from '../command/flags.ts';

@@ -1,5 +1,6 @@
 /** All commands that read and write data. The command line and the shell of `demo` have the same ones. */
 import type { Command } from 'commander';
+
 import type { RunWithClient } from '../command/context.ts';
 import { addFenceCommands } from '../fence/command.ts';
 import {

@@ -1,8 +1,9 @@
 import { type Command, Option } from 'commander';
+
 import { addOutputFlag } from '../command/client-flags.ts';
-import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, parseDirectoryPath, integerParser } from '../command/flags.ts';
 import { readContexts } from '../command/contexts-file.ts';
+import { applyEnvVariables, integerParser, parseDirectoryPath } from '../command/flags.ts';
+import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoFlags } from './demo.ts';
 

@@ -6,6 +6,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as v from 'valibot';
+
 import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 

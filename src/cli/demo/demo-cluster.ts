@@ -1,19 +1,20 @@
 /** The nodes of a demo cluster. */
 import { Writable } from 'node:stream';
+
+import { isConnectedTo } from '../../admin/status.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
-import { initCluster } from '../cluster/init-cluster.ts';
-import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { buildClusterReport, type ClusterReport, statusesOf } from '../../health/report.ts';
-import { isConnectedTo } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
+import { hostMemoryBytes } from '../../server/config/host-memory.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
 import type { SettingKey } from '../../server/config/setting-definitions.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import { initCluster } from '../cluster/init-cluster.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
-import { hostMemoryBytes } from '../../server/config/host-memory.ts';
-import { NodeProcess, type ExitStatus } from './node-process.ts';
+import { type ExitStatus, NodeProcess } from './node-process.ts';
 import type { NodePorts } from './ports.ts';
 
 /** The cluster of `--sites`: two sites and a witness. */

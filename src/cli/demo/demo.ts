@@ -1,21 +1,22 @@
 /** `quorate demo`: a cluster that runs until this process exits. */
-import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
-import type { OutputFormat } from '../terminal/output.ts';
+
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
+import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
-import { hasColor, colorize } from '../terminal/format-error.ts';
+import { colorize, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
+import type { OutputFormat } from '../terminal/output.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
-import { DemoCluster, MULTI_SITE_LAYOUT } from './demo-cluster.ts';
+import type { DemoDirectory, MarkerFileContent } from './data-directory.ts';
 import {
   deleteDirectoryIfTemporary,
+  deleteDirectoryIfTemporarySync,
   prepareDataDirectory,
   readMarkerFile,
-  deleteDirectoryIfTemporarySync,
   writeMarkerFile,
 } from './data-directory.ts';
-import type { DemoDirectory, MarkerFileContent } from './data-directory.ts';
+import { DemoCluster, MULTI_SITE_LAYOUT } from './demo-cluster.ts';
 import type { ExitStatus, NodeProcess } from './node-process.ts';
 import { assertPortsFree, assignPorts } from './ports.ts';
 import { Shell } from './shell.ts';

@@ -1,10 +1,11 @@
 /** One node of a demo: a real `quorate start` process. It exits with the demo process, even if the demo is killed. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Readable, Writable } from 'node:stream';
 import * as v from 'valibot';
+
 import { errorWithHint, isErrorCode, type QuorateError } from '../../wire/errors.ts';
 import type { NodePorts } from './ports.ts';
 

@@ -1,5 +1,6 @@
 /** Chooses the ports of a demo's nodes, and checks that they are free. */
 import { createServer } from 'node:net';
+
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 
 export interface NodePorts {

@@ -1,25 +1,26 @@
 /** The commands of the demo's shell: the client commands of the command line, and some that control the demo. */
 import { Command } from 'commander';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { diagnose } from '../../health/diagnose.ts';
-import { pollUntilFindingsStable, printDiagnosis } from '../doctor/doctor.ts';
-import { printStatus } from '../cluster/status-table.ts';
-import { addOutputFlag, createOutput, type ClientFlags } from '../command/client-flags.ts';
-import type { Io } from '../terminal/io.ts';
-import { addDrillCommands } from '../drill/command.ts';
-import { Output, type OutputFormat } from '../terminal/output.ts';
-import { configureCommander } from '../command/commander-setup.ts';
 import type { Db } from '../../client/index.ts';
+import { diagnose } from '../../health/diagnose.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import { addPlacementCommands } from '../placement/command.ts';
-import { transferLeadership } from '../transfer/transfer.ts';
-import { hasColor } from '../terminal/format-error.ts';
-import type { DemoCluster } from './demo-cluster.ts';
-import type { NodeProcess } from './node-process.ts';
+import { printStatus } from '../cluster/status-table.ts';
+import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
+import { configureCommander } from '../command/commander-setup.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { addDataCommands } from '../data/commands.ts';
+import { pollUntilFindingsStable, printDiagnosis } from '../doctor/doctor.ts';
+import { addDrillCommands } from '../drill/command.ts';
+import { addPlacementCommands } from '../placement/command.ts';
+import { hasColor } from '../terminal/format-error.ts';
+import type { Io } from '../terminal/io.ts';
+import { Output, type OutputFormat } from '../terminal/output.ts';
+import { transferLeadership } from '../transfer/transfer.ts';
+import type { DemoCluster } from './demo-cluster.ts';
+import type { NodeProcess } from './node-process.ts';
 
 export interface ShellContext {
   readonly cluster: DemoCluster;

@@ -2,15 +2,16 @@
 import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import { CommanderError } from 'commander';
-import { connect, type Db } from '../../client/index.ts';
-import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.ts';
-import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
-import type { Io } from '../terminal/io.ts';
-import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
-import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import type { DemoCluster } from './demo-cluster.ts';
-import { SHELL_COMMANDS, buildShellProgram, type ShellContext } from './shell-program.ts';
 import { split } from 'shlex';
+
+import { connect, type Db } from '../../client/index.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
+import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
+import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
+import { colorize, formatError, hasColor, toQuorateError, withHint } from '../terminal/format-error.ts';
+import type { Io } from '../terminal/io.ts';
+import type { DemoCluster } from './demo-cluster.ts';
+import { buildShellProgram, SHELL_COMMANDS, type ShellContext } from './shell-program.ts';
 
 const HISTORY_LINES = 500;
 

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';

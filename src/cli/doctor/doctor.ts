@@ -1,8 +1,9 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with its remedy. */
-import { FINDING_CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
+
 import { describeSplitBrain } from '../../health/cluster-identity.ts';
-import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import { type ClusterReport, statusesOf, currentVoters, votersLabel } from '../../health/report.ts';
+import { type ClusterHealth, diagnose } from '../../health/diagnose.ts';
+import { FINDING_CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
+import { type ClusterReport, currentVoters, statusesOf, votersLabel } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { formatFindings } from '../cluster/format-findings.ts';

@@ -1,9 +1,10 @@
 /** `drill` and `report`: make the leader fail on purpose, measure the effect, and list earlier results. */
 import type { Command } from 'commander';
-import { invalidArgumentError } from '../../wire/errors.ts';
-import { choiceParser, quantityParser } from '../command/flags.ts';
+
 import { FAULT_DURATION_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { RunWithClient } from '../command/context.ts';
+import { choiceParser, quantityParser } from '../command/flags.ts';
 
 interface DrillFlags {
   readonly for?: number;

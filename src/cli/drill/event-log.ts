@@ -1,14 +1,16 @@
 /** Reads the cluster's event log, and adds the measurements of a drill to it. */
-import { clusterClient } from '../cluster/cluster-client.ts';
-import type { RequestContext } from '../cluster/connection.ts';
+
 import {
   type DrillMeasurements,
   type DrillRecord,
   drillSchema,
+  type FailoverRecord,
+  failoverSchema,
   filterBySchema,
 } from '../../admin/event-log.ts';
+import { clusterClient } from '../cluster/cluster-client.ts';
+import type { RequestContext } from '../cluster/connection.ts';
 import { distinctOutages } from './failovers.ts';
-import { type FailoverRecord, failoverSchema } from '../../admin/event-log.ts';
 
 /** Returns the drills, and the failovers that no drill caused, oldest first. Malformed records are skipped. */
 export async function readEventLog(

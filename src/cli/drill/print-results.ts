@@ -1,11 +1,12 @@
 /** Prints one drill, or the list of all drills and failovers. */
+
+import type { DrillMeasurements, DrillRecord, FailoverRecord } from '../../admin/event-log.ts';
+import type { DrillRequest } from '../../admin/faults.ts';
+import { toPrintableJson, toPrintableText } from '../terminal/bytes-to-text.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import { toPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
-import type { DrillRequest } from '../../admin/faults.ts';
+import { countFailedCalls, type DrillSummary, summarizeDrills } from './drill-records.ts';
 import { computeReliability, outageDurationMs, type ReliabilityStats } from './failovers.ts';
-import type { FailoverRecord, DrillRecord, DrillMeasurements } from '../../admin/event-log.ts';
-import { countFailedCalls, summarizeDrills, type DrillSummary } from './drill-records.ts';
 
 /** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
 export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | DrillRequest): string {

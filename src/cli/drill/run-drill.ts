@@ -5,24 +5,25 @@
  *
  * It is safe to kill this process at any time: the node clears the fault itself, and the test keys expire with a lease.
  */
+
+import type { DrillMeasurements, DrillRecord } from '../../admin/event-log.ts';
+import { isNotApplied, withOutcome } from '../../admin/failures.ts';
+import type { DrillRequest } from '../../admin/faults.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { isNotApplied, withOutcome } from '../../admin/failures.ts';
-import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
-import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
-import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
-import { nodeClient } from '../cluster/node-client.ts';
-import { EXIT } from '../terminal/exit-codes.ts';
+import { type ClusterReport, currentVoters, type NodeReport } from '../../health/report.ts';
+import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
-import { measureClientImpact, longestGapBefore } from './client-impact.ts';
-import type { DrillRequest } from '../../admin/faults.ts';
-import { ProbeClient } from './probe-client.ts';
-import { storeMeasurements } from './event-log.ts';
-import type { DrillRecord, DrillMeasurements } from '../../admin/event-log.ts';
-import { describeFault, printDrill } from './print-results.ts';
+import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import type { CommandContext } from '../command/context.ts';
+import { EXIT } from '../terminal/exit-codes.ts';
+import { longestGapBefore, measureClientImpact } from './client-impact.ts';
+import { storeMeasurements } from './event-log.ts';
+import { describeFault, printDrill } from './print-results.ts';
+import { ProbeClient } from './probe-client.ts';
 
 const STORE_TIMEOUT_MS = 5_000;
 /** How long the test client runs before the fault, to measure normal response times for comparison. */

@@ -1,9 +1,10 @@
 /** The actions of the `fence` commands. */
-import type { Db, FencedPrefixInfo } from '../../client/index.ts';
+
 import { keyBytes } from '../../client/arguments/keys.ts';
+import type { Db, FencedPrefixInfo } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
+import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
+import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export async function setFence(db: Db, out: Output, prefix: string, lock: string): Promise<void> {

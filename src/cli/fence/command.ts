@@ -1,9 +1,10 @@
 /** Defines `fence …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError, type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+
 import type { LockToken } from '../../client/index.ts';
-import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { utf8Parser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
+import { utf8Parser } from '../command/flags.ts';
+import { type PrincipalFlag, principalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
 export function addFenceCommands(parent: Command, run: RunWithClient): readonly Command[] {

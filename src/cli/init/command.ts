@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import {
   addEndpointsFlag,
@@ -6,7 +7,7 @@ import {
   type ClientFlags,
   readClientFlags,
 } from '../command/client-flags.ts';
-import { parseDuration, envFlag } from '../command/flags.ts';
+import { envFlag, parseDuration } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longer than for other commands, because `init` is often run while the nodes are still starting. */

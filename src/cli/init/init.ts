@@ -1,10 +1,11 @@
 /** `init`: bootstraps a cluster, waits for its first leader, and prints the result. */
+
+import type { NodeStatus } from '../../admin/status.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
-import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
-import type { ConnectionSettings } from '../cluster/connection.ts';
-import type { NodeStatus } from '../../admin/status.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
+import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';

@@ -1,23 +1,25 @@
 /** The actions of `inspect …`. They print any corruption as part of their normal output, and then fail with CORRUPT. */
-import type { ClientFlags } from '../command/client-flags.ts';
+
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
+
 import { loadBackupState } from '../../server/restore/backups/new-cluster.ts';
+import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
+import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
 import {
-  openOfflineDirectory,
   checkNodeCanStart,
+  openOfflineDirectory,
   readIdentity,
 } from '../../server/restore/inspection/offline-directory.ts';
-import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
-import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
+import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { replayDirectory } from '../../server/restore/inspection/replay.ts';
 import { listSnapshots, type SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
-import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
+import { manifestFields } from '../snapshot/verify-restore.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import { manifestFields } from '../snapshot/verify-restore.ts';
 
 export async function inspectLog(
   out: Output,

@@ -1,7 +1,8 @@
 /** Defines `inspect …`, which examines the data of a stopped node. */
 import type { Command } from 'commander';
+
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, integerParser, parseFilePath, parseDirectoryPath } from '../command/flags.ts';
+import { applyEnvVariables, integerParser, parseDirectoryPath, parseFilePath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import type { InspectFlags } from './actions.ts';

@@ -1,8 +1,9 @@
 /** Defines `export keys` and `import keys`. The word `keys` may be left out. */
 import { type Command, Option } from 'commander';
+
 import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
-import { integerParser, parseFilePath, parseDirectoryPath, utf8Parser } from '../command/flags.ts';
+import { integerParser, parseDirectoryPath, parseFilePath, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
 import type { ImportFlags } from './import-keys.ts';

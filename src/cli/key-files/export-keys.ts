@@ -5,7 +5,7 @@ import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { formatHeaderLine, formatKeyLine, FOOTER_LINE } from './key-lines.ts';
+import { FOOTER_LINE, formatHeaderLine, formatKeyLine } from './key-lines.ts';
 
 export interface ExportFlags {
   readonly prefix?: string;

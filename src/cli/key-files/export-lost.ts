@@ -12,9 +12,16 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
 import type { Db } from '../../client/index.ts';
 import type { KeyChange } from '../../kv/records/change-log.ts';
+import {
+  type LostRecord,
+  type LostState,
+  readLostState,
+} from '../../server/restore/inspection/lost-state.ts';
+import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
@@ -24,12 +31,6 @@ import {
   statusOfDirectory,
 } from '../../wire/keys/queue-keys.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import {
-  type LostRecord,
-  type LostState,
-  readLostState,
-} from '../../server/restore/inspection/lost-state.ts';
-import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { replaceFile } from '../terminal/files.ts';

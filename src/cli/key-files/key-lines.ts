@@ -10,13 +10,14 @@
  * by `scan -o json` has neither.
  */
 import { createReadStream } from 'node:fs';
+
+import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
+import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
-import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
-import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
 
 export interface KeyLine {
   readonly key: Uint8Array;

@@ -11,7 +11,7 @@ import type {
   TouchOptions,
 } from '../../client/index.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
+import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {

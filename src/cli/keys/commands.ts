@@ -1,20 +1,21 @@
 /** Defines the commands for single keys and ranges of keys. */
-import { Argument, InvalidArgumentError, type Command, Option } from 'commander';
-import { MAX_TTL_MS } from '../../wire/defaults.ts';
+import { Argument, type Command, InvalidArgumentError, Option } from 'commander';
+
 import type { LockToken } from '../../client/index.ts';
+import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import type { RunWithClient } from '../command/context.ts';
 import {
-  parseDuration,
   choiceParser,
-  utf8Parser,
-  integerParser,
-  quantityParser,
   ifRevisionFlag,
+  integerParser,
+  parseDuration,
+  quantityParser,
+  utf8Parser,
 } from '../command/flags.ts';
-import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
 import { parseLeaseId } from '../lease/command.ts';
-import type { RunWithClient } from '../command/context.ts';
+import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 
 const parseKeyTtl = quantityParser('duration', 1, MAX_TTL_MS);
 

@@ -1,5 +1,6 @@
 /** Defines `history` and `revert`. */
 import type { Command } from 'commander';
+
 import type { RevertOptions } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { ifRevisionFlag, integerParser, utf8Parser } from '../command/flags.ts';

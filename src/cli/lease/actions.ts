@@ -2,14 +2,14 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
+import type { Db, LeaseState } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
-import type { Output, OutputRow } from '../terminal/output.ts';
 import { type CommandContext, notInShellError } from '../command/context.ts';
+import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
+import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
 
 /**
  * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole

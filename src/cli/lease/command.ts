@@ -1,9 +1,10 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError, type Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
+
 import { MAX_LEASES_HARD_LIMIT, MAX_TTL_MS } from '../../wire/defaults.ts';
-import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { integerParser, quantityParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
+import { integerParser, quantityParser } from '../command/flags.ts';
+import { type PrincipalFlag, principalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 
 const MIN_TTL_MS = 100;
 

@@ -1,10 +1,11 @@
 /** The command that runs while a lock is held, from its start until all of its processes have exited. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { createProcessGroup, type ProcessGroup } from './process-group.ts';

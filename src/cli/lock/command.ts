@@ -1,9 +1,10 @@
 /** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election. */
 import type { Command } from 'commander';
+
 import { addEndpointsFlag } from '../command/client-flags.ts';
 import { parseDuration, utf8Parser } from '../command/flags.ts';
-import type { Io } from '../terminal/io.ts';
 import { parseTtl } from '../lease/command.ts';
+import type { Io } from '../terminal/io.ts';
 
 /** `setExitCode` is called with the exit code of the command that ran under the lock. */
 export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {

@@ -1,5 +1,6 @@
 /** Defines `locks` and `unlock`. */
 import type { Command } from 'commander';
+
 import type { LockKind } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { choiceParser, integerParser, utf8Parser } from '../command/flags.ts';

@@ -1,5 +1,5 @@
 /** The action of `locks --name`. */
-import type { LockContender, Db } from '../../client/index.ts';
+import type { Db, LockContender } from '../../client/index.ts';
 import { toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 

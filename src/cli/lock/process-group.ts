@@ -7,9 +7,11 @@
  * from the terminal therefore stays in the current session, and its processes are identified by an environment variable
  * that they inherit.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+
 import type { ProcessMarker } from './watchdog.ts';
 
 export interface ProcessGroup {

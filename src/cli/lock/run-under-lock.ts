@@ -2,24 +2,26 @@
  * The action of `lock` and `elect`: waits for the lock, runs the command, and releases the lock when all processes of
  * the command have exited.
  */
+
+import { hostname } from 'node:os';
 import type { Writable } from 'node:stream';
 import { setInterval } from 'node:timers/promises';
-import { hostname } from 'node:os';
 import type { Command } from 'commander';
-import { waitQueuePrefixText, sequentialKeyText } from '../../client/coordination/wait-queue.ts';
+
+import { sequentialKeyText, waitQueuePrefixText } from '../../client/coordination/wait-queue.ts';
 import { connect, type Db, type LockHandle } from '../../client/index.ts';
+import { writeRejectionReason } from '../../health/diagnose.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
-import { withCliUnavailableHint, toQuorateError, withHint } from '../terminal/format-error.ts';
-import { applyEnvVariables } from '../command/flags.ts';
-import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
-import { startCommand } from './child-command.ts';
-import { SignalRelay } from './signal-relay.ts';
-import type { Io } from '../terminal/io.ts';
-import { credentialsOf, type ConnectionSettings } from '../cluster/connection.ts';
-import { writeRejectionReason } from '../../health/diagnose.ts';
+import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import { applyEnvVariables } from '../command/flags.ts';
+import { toQuorateError, withCliUnavailableHint, withHint } from '../terminal/format-error.ts';
+import type { Io } from '../terminal/io.ts';
+import { startCommand } from './child-command.ts';
+import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
+import { SignalRelay } from './signal-relay.ts';
 
 interface LockFlags extends Partial<ConnectionSettings> {
   readonly ttl?: number;

@@ -2,7 +2,7 @@
  * A watchdog process that kills the command if this process cannot: when it dies without cleaning up, as on SIGKILL or
  * out of memory, or when it is paused until the lease may expire.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 
 /** Identifies the processes of a command in /proc. */
 export interface ProcessMarker {

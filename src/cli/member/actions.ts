@@ -1,20 +1,21 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
-import { systemClock } from '../../base/system-clock.ts';
-import { sleep } from '../../base/wait.ts';
+
 import { type ArgumentsOf, isTransient } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
+import type { MemberStatus } from '../../admin/status.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
+import type { ClusterReport } from '../../health/report.ts';
+import { currentMembers, currentPlacement, pendingMembersOf, statusesOf } from '../../health/report.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
+import type { ConnectionSettings, RequestContext } from '../cluster/connection.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { pendingMembersOf, currentMembers, currentPlacement, statusesOf } from '../../health/report.ts';
-import type { ClusterReport } from '../../health/report.ts';
-import type { MemberStatus } from '../../admin/status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import type { Output } from '../terminal/output.ts';
-import type { ConnectionSettings, RequestContext } from '../cluster/connection.ts';
 
 interface MemberContext extends RequestContext {
   readonly out: Output;

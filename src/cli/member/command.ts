@@ -1,5 +1,6 @@
 /** Defines `member …`, which lists and changes the members. */
 import type { Command } from 'commander';
+
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { NoticePrinter } from './actions.ts';

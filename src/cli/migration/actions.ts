@@ -3,28 +3,29 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { resolve as absolutePath } from 'node:path';
+
 import {
   ClusterImport,
   type CutoverOptions,
   EtcdClient,
   EtcdExport,
   type ImportJob,
-  importSnapshot,
   ImportWriter,
-  type MigrationResult,
+  importSnapshot,
   type MigrationReporter,
+  type MigrationResult,
   toMigrationError,
 } from '../../migration/index.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
-import type { Io } from '../terminal/io.ts';
-import type { MigrationContext } from './context.ts';
-import { resolveEtcdAddress, type EtcdFlags, quorateEtcdAddress } from './etcd-address.ts';
-import { listExpiringKeys } from './expiring-keys.ts';
-import { ImportChannel } from './import-channel.ts';
-import { ProgressLine } from '../terminal/progress-line.ts';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
+import type { Io } from '../terminal/io.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
+import type { MigrationContext } from './context.ts';
+import { type EtcdFlags, quorateEtcdAddress, resolveEtcdAddress } from './etcd-address.ts';
+import { listExpiringKeys } from './expiring-keys.ts';
+import { ImportChannel } from './import-channel.ts';
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { envFlag, parseDuration, parseFilePath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';

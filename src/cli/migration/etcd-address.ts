@@ -1,13 +1,14 @@
 /** Makes the address of an etcd, or of this cluster's etcd API, from flags. */
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
+
 import { readTlsDirectory } from '../../client/tls-directory.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
+import { decodePemFile } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
-import { decodePemFile } from '../../wire/bytes/text-file.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
 
 type Side = 'from' | 'to';
 export type EtcdFlags<S extends Side> = {

@@ -1,13 +1,13 @@
 /** Carries the requests of an import to whichever node responds. */
 import type { AdminClient, CallOptions } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import {
   encodeOperation,
-  type ImportOperation,
   IMPORT_NOT_RUNNING_MESSAGE,
+  type ImportOperation,
   RETRY_TIMEOUT_MS,
 } from '../../migration/index.ts';
-import type { AccessState } from '../../kv/access/access-state.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fetchAccess } from '../access/access-client.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';

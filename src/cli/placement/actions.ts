@@ -1,17 +1,18 @@
 /** The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it. */
 import { isDeepStrictEqual } from 'node:util';
-import { systemClock } from '../../base/system-clock.ts';
-import { sleep } from '../../base/wait.ts';
+
 import type { ArgumentsOf } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
-import { type ClusterReport, statusesOf, currentMembers } from '../../health/report.ts';
-import type { NodeStatus, MemberStatus } from '../../admin/status.ts';
+import type { MemberStatus, NodeStatus } from '../../admin/status.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
+import { type ClusterReport, currentMembers, statusesOf } from '../../health/report.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import type { Placement } from '../../wire/names/zones.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
-import { fetchClusterReport, withIndirectStatuses } from '../cluster/fetch-status.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
+import { fetchClusterReport, withIndirectStatuses } from '../cluster/fetch-status.ts';
 import type { Output } from '../terminal/output.ts';
 import { printPlacement } from './print-placement.ts';
 

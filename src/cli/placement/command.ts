@@ -1,7 +1,8 @@
 /** Defines `placement …`, which says how many voters each zone has, and where the leader should be. */
 import type { Command } from 'commander';
-import { addDefaultCommand } from '../command/command-words.ts';
+
 import { DEFAULT_REPLACE_AFTER_MS, REPLACE_AFTER_RANGE_MS } from '../../wire/names/zones.ts';
+import { addDefaultCommand } from '../command/command-words.ts';
 import { quantityParser } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
 

@@ -1,4 +1,6 @@
 /** Prints a placement with one row for each zone. */
+
+import type { MemberStatus } from '../../admin/status.ts';
 import {
   formatPlacement,
   LAST_ZONE_LOSS_MESSAGE,
@@ -6,7 +8,6 @@ import {
   ZONE_LOSS_MESSAGES,
   zoneLosses,
 } from '../../wire/names/zones.ts';
-import type { MemberStatus } from '../../admin/status.ts';
 import type { Output } from '../terminal/output.ts';
 
 export interface PlacementView {

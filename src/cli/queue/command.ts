@@ -1,5 +1,6 @@
 /** Defines `queue …`. */
 import type { Command } from 'commander';
+
 import type { PurgeOptions } from '../../client/coordination/queue.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { utf8Parser } from '../command/flags.ts';

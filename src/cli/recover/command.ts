@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
+
 import { addEndpointsFlag, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { parseDuration, bumpRevisionFlag } from '../command/flags.ts';
+import { bumpRevisionFlag, parseDuration } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Long enough for the survivors to fetch a large state. */

@@ -1,14 +1,14 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
 import {
-  type NonParticipationReason,
-  type NodeResponse,
-  type RecoveryAssessment,
   hasData,
+  type NodeResponse,
+  type NonParticipationReason,
+  type RecoveryAssessment,
 } from '../../server/restore/recovery/assessment.ts';
 import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
 import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
-import { toPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableJson, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 
 const ABSENCES: Readonly<Record<NonParticipationReason, string>> = {

@@ -1,14 +1,15 @@
 /** `runRecover`: runs the procedure of a recovery over HTTP. */
+
+import { requestFailureKind } from '../../admin/failures.ts';
+import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { requestFailureKind } from '../../admin/failures.ts';
+import type { RecoveryAssessment } from '../../server/restore/recovery/assessment.ts';
+import { type RecoveryOptions, recover } from '../../server/restore/recovery/procedure.ts';
+import type { RecoveryRequest } from '../../server/restore/recovery/steps.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
-import type { RecoveryAssessment } from '../../server/restore/recovery/assessment.ts';
-import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
-import type { RecoveryRequest } from '../../server/restore/recovery/steps.ts';
-import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import type { Io } from '../terminal/io.ts';

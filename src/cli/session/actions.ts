@@ -2,7 +2,7 @@
 import type { Db, SessionState } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { toPrintableText } from '../terminal/bytes-to-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
+import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 const COLUMNS = ['SESSION', 'PRINCIPAL', 'TTL', 'REMAINING', 'RESPONSES', 'BYTES'];

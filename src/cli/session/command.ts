@@ -1,7 +1,8 @@
 /** Defines `session …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError, type Command } from 'commander';
-import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
+import { type Command, InvalidArgumentError } from 'commander';
+
 import type { RunWithClient } from '../command/context.ts';
+import { type PrincipalFlag, principalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
 export function addSessionCommands(parent: Command, run: RunWithClient): readonly Command[] {

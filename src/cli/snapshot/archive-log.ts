@@ -1,8 +1,9 @@
 /** `snapshot save --log`: connects the log archiver to the nodes, the clocks and the logger. */
 import { buffer } from 'node:stream/consumers';
+
+import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
-import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
 import {
   type ArchiverEvent,
   LogArchiver,

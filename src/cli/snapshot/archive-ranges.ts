@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
+
 import { filterFilesByKind } from '../../server/restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
@@ -14,9 +15,9 @@ import { LocalArchiveDirectory } from '../../server/restore/archive/local-direct
 import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { ProgressLine } from '../terminal/progress-line.ts';
-import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { lstat, realpath, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { syncDirectory } from '../../server/restore/backups/staging-directory.ts';

@@ -1,5 +1,6 @@
 /** What the loops of `snapshot save --every` share: failure reporting. */
 import type { Logger } from 'pino';
+
 import { QuorateError } from '../../wire/errors.ts';
 import { logError, toQuorateError } from '../terminal/format-error.ts';
 

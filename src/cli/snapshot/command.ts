@@ -1,18 +1,19 @@
 /** Defines `snapshot …`: backup and restore of a whole cluster. */
-import { InvalidArgumentError, type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+
 import { UNITS } from '../../base/units.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
+import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import {
   applyEnvVariables,
+  bumpRevisionFlag,
+  envFlag,
+  integerParser,
+  parseDirectoryPath,
   parseDuration,
   parseFilePath,
-  envFlag,
-  parseDirectoryPath,
-  integerParser,
   quantityParser,
-  bumpRevisionFlag,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { RestoreFlags } from './verify-restore.ts';

@@ -1,7 +1,7 @@
 /** Downloads a snapshot from a node. */
 import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
-import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
+import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 
 /**

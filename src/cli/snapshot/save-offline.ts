@@ -6,17 +6,18 @@ import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
+
+import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 import { encodeStateAsBackup } from '../../server/restore/backups/backup-of-state.ts';
 import { openLatestData } from '../../server/restore/inspection/offline-directory.ts';
-import { salvageState, type SalvagedState } from '../../server/restore/inspection/salvage.ts';
 import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
-import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
+import { type SalvagedState, salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { Output } from '../terminal/output.ts';
-import { showProgressIfSlow } from './save-progress.ts';
 import { invalidTargetError, saveAtomically } from './atomic-save.ts';
+import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
+import { showProgressIfSlow } from './save-progress.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
-import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 
 export interface OfflineSaveOptions {
   readonly file: string;

@@ -1,28 +1,29 @@
 /** `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
 import type { Logger } from 'pino';
+
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
-import { exponentialBackoffMs } from '../../base/backoff.ts';
 import {
   archiveFileName,
-  filterFilesByKind,
   archiveFileTime,
+  filterFilesByKind,
 } from '../../server/restore/archive/archive-directory.ts';
-import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
+import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { RestorabilityCheck } from '../../server/restore/archive/restorability-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
+import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
-import type { DownloadOptions } from './download.ts';
 import { FailureReporter, toJobError } from './background-job.ts';
+import type { DownloadOptions } from './download.ts';
 import { saveSnapshot } from './save.ts';
 import { manifestFields } from './verify-restore.ts';
 import { CHECK_INTERVAL_MS, watchCluster } from './watch-cluster.ts';

@@ -3,7 +3,7 @@ import { streamSource } from '../../server/restore/backups/byte-source.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import type { OutputStream } from '../terminal/io.ts';
-import { ProgressLine, PROGRESS_DELAY_MS } from '../terminal/progress-line.ts';
+import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
 
 const MIB = 1024 * 1024;
 const REFRESH_MS = 250;

@@ -6,8 +6,8 @@ import { nodeClient } from '../cluster/node-client.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { type DownloadOptions, downloadSnapshot } from './download.ts';
 import { saveAtomically } from './atomic-save.ts';
+import { type DownloadOptions, downloadSnapshot } from './download.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 

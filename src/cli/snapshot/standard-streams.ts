@@ -1,6 +1,7 @@
 /** Writes a snapshot to standard output and reads one from standard input, for a FILE of `-`. */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
+
 import { streamSource } from '../../server/restore/backups/byte-source.ts';
 import {
   type BackupSource,

@@ -1,25 +1,26 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
 import { stat } from 'node:fs/promises';
+
 import { formatDuration } from '../../health/format.ts';
+import { name, peers } from '../../server/config/setting-kinds.ts';
 import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';
-import type { Output, OutputFormat } from '../terminal/output.ts';
-import type { Io } from '../terminal/io.ts';
-import { restoreNewCluster, loadBackupState } from '../../server/restore/backups/new-cluster.ts';
+import { findOldFiles } from '../../server/restore/backups/in-place.ts';
 import type {
   BackupSource,
   LoadedSnapshot,
   NewCluster,
   SnapshotManifest,
 } from '../../server/restore/backups/new-cluster.ts';
-import { findOldFiles } from '../../server/restore/backups/in-place.ts';
+import { loadBackupState, restoreNewCluster } from '../../server/restore/backups/new-cluster.ts';
 import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
-import { name, peers } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
-import { ProgressLine, PROGRESS_DELAY_MS } from '../terminal/progress-line.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
+import type { Io } from '../terminal/io.ts';
+import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
+import type { Output, OutputFormat } from '../terminal/output.ts';
+import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
 import { restoreDataDirectory } from './restore-in-place.ts';
 import { standardInputSource } from './standard-streams.ts';

@@ -2,15 +2,16 @@
  * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be missing.
  */
 import { type Command, Option } from 'commander';
-import type { SettingsInput } from '../../server/config/sources.ts';
-import { toFlagName, toEnvName } from '../../server/config/flag-and-env-names.ts';
+
+import { toEnvName, toFlagName } from '../../server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../server/config/setting-definitions.ts';
 import type { SettingRow } from '../../server/config/setting-types.ts';
-import { addOutputFlag, createOutput, type ClientFlags } from '../command/client-flags.ts';
-import type { ExitCode } from '../terminal/exit-codes.ts';
+import type { SettingsInput } from '../../server/config/sources.ts';
+import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { rejectEtcdVariables } from '../command/etcd-flags.ts';
 import { applyEnvVariables, envFlag } from '../command/flags.ts';
 import { shortenHelp } from '../command/short-help.ts';
+import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 
 const GROUPS: Readonly<Record<SettingRow['group'], string>> = {

@@ -5,12 +5,13 @@ import { Writable } from 'node:stream';
 import { WriteStream as Terminal } from 'node:tty';
 import { inspect } from 'node:util';
 import type { Logger } from 'pino';
+
 import { createLogger, type LogSettings } from '../../server/runtime/host/json-logger.ts';
-import { makeNonBlocking, bufferedChunksOf } from '../../transport/node-internals/streams.ts';
+import { bufferedChunksOf, makeNonBlocking } from '../../transport/node-internals/streams.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.ts';
+import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
 import { logError, toQuorateError } from '../terminal/format-error.ts';
-import { waitForFlush, type Io } from '../terminal/io.ts';
+import { type Io, waitForFlush } from '../terminal/io.ts';
 import { isJournal } from '../terminal/journal.ts';
 
 const RETRY_MS = 1_000;

@@ -1,6 +1,7 @@
 /** Repeats what `quorate start` does before it opens its node, for the checks of the next start. */
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
+
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import { readSettingsFile } from '../../server/config/resolve.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';

@@ -1,6 +1,7 @@
 /** The pipe on file descriptor 3, through which `quorate demo` controls a node that it has started. */
 import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+
 import { EXIT } from '../terminal/exit-codes.ts';
 
 export class ParentPipe {

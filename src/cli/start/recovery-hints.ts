@@ -1,13 +1,15 @@
 /**
  * Builds error hints with recovery commands, for a node that cannot start because its data or certificates are missing.
  */
-import { CERTS_HINT } from '../../server/access/certificates/tls-files.ts';
+
 import path from 'node:path';
 import type { Command } from 'commander';
+
+import { CERTS_HINT } from '../../server/access/certificates/tls-files.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
+import { shellQuote } from '../../wire/bytes/printable.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import { withHint } from '../terminal/format-error.ts';
 import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
 

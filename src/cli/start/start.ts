@@ -2,26 +2,27 @@
 import path from 'node:path';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
+import { resolveForHost } from '../../server/config/host-memory.ts';
+import { computeMemoryAllocation } from '../../server/config/memory-allocation.ts';
+import type { NodeSettings } from '../../server/config/settings.ts';
+import type { SettingsInput } from '../../server/config/sources.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { createLogger } from '../../server/runtime/host/json-logger.ts';
 import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
-import { computeMemoryAllocation } from '../../server/config/memory-allocation.ts';
-import type { NodeSettings } from '../../server/config/settings.ts';
-import { resolveForHost } from '../../server/config/host-memory.ts';
-import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 import { isJournal } from '../terminal/journal.ts';
+import { StopSignals } from '../terminal/stop-signals.ts';
 import { runWithLog } from './logger.ts';
 import { ParentPipe } from './parent-pipe.ts';
-import { StopSignals } from '../terminal/stop-signals.ts';
-import { collectGrpcGarbage, tuneV8 } from './v8-tuning.ts';
 import { withRecoveryHint } from './recovery-hints.ts';
+import { collectGrpcGarbage, tuneV8 } from './v8-tuning.ts';
 
 /** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';

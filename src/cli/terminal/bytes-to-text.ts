@@ -1,5 +1,5 @@
 /** Formats keys and values, which may be arbitrary bytes, for terminals and for JSON. */
-import { escapeControlCharacters, CONTROL_CHARACTERS } from '../../wire/bytes/printable.ts';
+import { CONTROL_CHARACTERS, escapeControlCharacters } from '../../wire/bytes/printable.ts';
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

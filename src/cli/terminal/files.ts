@@ -1,15 +1,17 @@
 /** Reads and replaces the files that a command line names. */
-import { buffer } from 'node:stream/consumers';
+
 import { randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream, existsSync } from 'node:fs';
 import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import type { Io } from './io.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
+import type { Io } from './io.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first

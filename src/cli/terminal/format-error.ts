@@ -1,9 +1,10 @@
 /** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
 import type { Logger } from 'pino';
+
 import { QuorateError } from '../../wire/errors.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
-import { toPrintableJson, escapeKeepingNewlines } from './bytes-to-text.ts';
+import { escapeKeepingNewlines, toPrintableJson } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**

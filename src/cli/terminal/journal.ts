@@ -1,5 +1,6 @@
 /** Detects whether a standard stream is connected to the systemd journal. */
 import { fstatSync } from 'node:fs';
+
 import type { Io, OutputStream } from './io.ts';
 
 /** Compares device and inode (systemd.exec(5)), because processes with redirected output inherit the variable too. */

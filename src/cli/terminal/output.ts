@@ -1,7 +1,8 @@
 /** Prints results on standard output: as a table, as JSON, or as plain bytes. */
-import { type OutputStream, writeWithBackpressure } from './io.ts';
-import { toPrintableJson, escapeKeepingStyles } from './bytes-to-text.ts';
+
+import { escapeKeepingStyles, toPrintableJson } from './bytes-to-text.ts';
 import { colorize } from './format-error.ts';
+import { type OutputStream, writeWithBackpressure } from './io.ts';
 import { stdoutClosed } from './stop-signals.ts';
 
 export const OUTPUT_FORMATS = ['table', 'json', 'raw'] as const;

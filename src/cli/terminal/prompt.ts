@@ -1,6 +1,7 @@
 /** Asks the user on the terminal. */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+
 import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from './io.ts';
 

@@ -1,6 +1,7 @@
 /** Aligns table columns by the display width of their text, which can differ from the string length. */
 import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
+
 import { escapeKeepingStyles } from './bytes-to-text.ts';
 
 const GAP = '  ';

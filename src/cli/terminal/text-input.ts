@@ -1,9 +1,11 @@
 /** Reads text from the files that a command line names, and from standard input. */
-import { buffer } from 'node:stream/consumers';
+
 import { createReadStream, existsSync } from 'node:fs';
-import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
+import { buffer } from 'node:stream/consumers';
+
 import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { fileError } from './files.ts';
 import type { Io } from './io.ts';
 

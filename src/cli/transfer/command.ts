@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { Io } from '../terminal/io.ts';

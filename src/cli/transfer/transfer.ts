@@ -1,9 +1,10 @@
 /** `transfer`: makes another node the leader, without failing any call. */
-import { QuorateError } from '../../wire/errors.ts';
+
 import type { ClusterReport } from '../../health/report.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
-import type { Output } from '../terminal/output.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
+import type { Output } from '../terminal/output.ts';
 
 /** Asks the leader to transfer leadership to node `to`, and prints the result. Without `to`, the leader chooses. */
 export async function transferLeadership(

@@ -1,9 +1,9 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseText } from '../terminal/text-input.ts';
 

@@ -1,7 +1,8 @@
 /** Defines `txn`, `compact` and `resolveWrite`, for the command line and the shell of `demo`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { integerParser } from '../command/flags.ts';
+
 import type { CommandContext, RunWithClient } from '../command/context.ts';
+import { integerParser } from '../command/flags.ts';
 
 export function addTxnCommand(parent: Command, run: RunWithClient): Command {
   return parent

@@ -1,10 +1,11 @@
 /** The action of `watch`. */
-import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
+
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
-import { EXIT } from '../terminal/exit-codes.ts';
-import { toEntryJson } from '../keys/actions.ts';
+import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { type CommandContext, notInShellError } from '../command/context.ts';
+import { toEntryJson } from '../keys/actions.ts';
+import { bytesToJson, bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { EXIT } from '../terminal/exit-codes.ts';
 
 export interface WatchFlags {
   readonly key?: string;

@@ -1,9 +1,10 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
 import type { Command } from 'commander';
+
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import { choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
-import type { WatchFlags } from './actions.ts';
 import type { RunWithClient } from '../command/context.ts';
+import { choiceParser, integerParser, utf8Parser } from '../command/flags.ts';
+import type { WatchFlags } from './actions.ts';
 
 export function addWatchCommand(parent: Command, run: RunWithClient): Command {
   return parent

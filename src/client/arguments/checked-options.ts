@@ -4,19 +4,20 @@
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { PASSWORD_TOKEN_PREFIX } from '../../wire/versions.ts';
-import type {
-  Condition,
-  RevisionFilter,
-  ScanQuery,
-  RequestedReadLevel,
-} from '../../wire/messages/client-protocol.ts';
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import type {
+  Condition,
+  RequestedReadLevel,
+  RevisionFilter,
+  ScanQuery,
+} from '../../wire/messages/client-protocol.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { keyConditions } from '../../wire/operations/key-conditions.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
+import { PASSWORD_TOKEN_PREFIX } from '../../wire/versions.ts';
 import type {
   CallOptions,
   ConnectOptions,
@@ -31,7 +32,6 @@ import type {
   TlsOptions,
   TtlOptions,
 } from './options.ts';
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
 const READ_OPTIONS = [...CALL_OPTIONS, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;

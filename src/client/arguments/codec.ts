@@ -1,12 +1,13 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
-import { checkEncodable, checkNotDiscarded, checkUnchanged } from './plain-data.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import { type StandardSchema, createValidator } from './schema.ts';
-import { type Value, valueBytes } from './values.ts';
+
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { checkEncodable, checkNotDiscarded, checkUnchanged } from './plain-data.ts';
+import { createValidator, type StandardSchema } from './schema.ts';
 import type { Encodable, IfRejected, JsonDecoded } from './value-types.ts';
+import { type Value, valueBytes } from './values.ts';
 
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {

@@ -1,15 +1,15 @@
-import type { KvRecord } from '../../wire/messages/client-protocol.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkReadHasNoOptions } from './checked-options.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import type { KvRecord } from '../../wire/messages/client-protocol.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { checkReadHasNoOptions } from './checked-options.ts';
 import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
 import { tagOf } from './plain-data.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { defineCustomInspect } from './print.ts';
-import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
-import { messageOf } from '../../wire/thrown.ts';
-import { type StandardSchema, createValidator } from './schema.ts';
+import { createValidator, type StandardSchema } from './schema.ts';
 import type { JsonDecoded } from './value-types.ts';
 
 /** The JSON form of an {@link Entry}. */

@@ -2,13 +2,14 @@
  * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A client sends it with a
  * write to prove that the client still holds the lock.
  */
-import type { Fence } from '../../wire/messages/client-protocol.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
+import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { checkInteger } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
 import type { KeyspaceView } from './keyspace-view.ts';
-import type { FenceOptions, LockToken, LockIdentifier } from './options.ts';
+import type { FenceOptions, LockIdentifier, LockToken } from './options.ts';
 
 /**
  * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error message. A

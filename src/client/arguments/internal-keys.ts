@@ -3,8 +3,8 @@
  * which may begin with `~` or with a letter that is not ASCII, so a range falls into up to five parts.
  */
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { WAIT_QUEUE_KINDS, waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
+import { WAIT_QUEUE_KINDS, waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { Bytes, KeyRange } from '../../wire/messages/client-protocol.ts';
 import { compareKeys } from './keys.ts';
 

@@ -1,13 +1,14 @@
 /** The options of jobs, and what a transaction needs to push or complete one. */
+
+import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
-import type { CallOptions, FenceOptions } from './options.ts';
 import { toFenceField } from './fence.ts';
 import { keyBytes } from './keys.ts';
 import type { KeyspaceView } from './keyspace-view.ts';
-import { encoder } from '../../wire/bytes/text-coders.ts';
-import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
+import type { CallOptions, FenceOptions } from './options.ts';
 
 /**
  * The retry policy of a job. Options that the producer passes to `push`, or else to `db.queue`, are stored with the

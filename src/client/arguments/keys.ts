@@ -10,9 +10,9 @@
  * So the text of every key that a scan returns can be used to read that key again.
  */
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 
 /**
  * A key, as text or bytes. Text is stored as UTF-8. Together with the prefix of its namespace, a key must have between

@@ -1,20 +1,21 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
-import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkWaitQueueName, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { checkBoolean } from './checked-options.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
 import { Entry, type EntrySource } from './entry.ts';
-import { rangeBoundBytes, keyBytes, keyText } from './keys.ts';
-import type { Key } from './keys.ts';
-import { toKeyRange, keyOrRangeToWire, rangeAfter } from './ranges.ts';
-import type { Range } from './ranges.ts';
-import { valueBytes } from './values.ts';
-import type { Value } from './values.ts';
 import { type BoundedRange, hiddenRangesOf, visibleSubranges } from './internal-keys.ts';
-import { checkBoolean } from './checked-options.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import type { Key } from './keys.ts';
+import { keyBytes, keyText, rangeBoundBytes } from './keys.ts';
+import type { Range } from './ranges.ts';
+import { keyOrRangeToWire, rangeAfter, toKeyRange } from './ranges.ts';
+import type { Value } from './values.ts';
+import { valueBytes } from './values.ts';
 
 /**
  * The size limits that the nodes report. The fields are undefined before the first connection, and the client then

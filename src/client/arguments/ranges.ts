@@ -1,10 +1,10 @@
-import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { describeValue } from './checked-options.ts';
-import { compareKeys, rangeBoundBytes, keyBytes } from './keys.ts';
 import type { Key } from './keys.ts';
+import { compareKeys, keyBytes, rangeBoundBytes } from './keys.ts';
 
 /**
  * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }` selects

@@ -1,5 +1,5 @@
 /** Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make them. */
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 
 /**
  * A schema that implements version 1 of [Standard Schema](https://standardschema.dev), such as a Zod, Valibot or

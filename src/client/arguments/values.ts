@@ -1,6 +1,6 @@
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 
 /**
  * A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD.

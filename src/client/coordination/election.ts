@@ -2,27 +2,27 @@ import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { defineCustomInspect } from '../arguments/print.ts';
 import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
-import { untraced } from '../requests/untraced.ts';
 import type { Codec } from '../arguments/codec.ts';
-import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Entry } from '../arguments/entry.ts';
+import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import {
-  LockHandle,
-  acquireWithLease,
   type AcquiredLock,
-  type LockOptions,
+  acquireWithLease,
   type CoordinationContext,
+  LockHandle,
+  type LockOptions,
 } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
 import { WaitDeadline } from './wait-deadline.ts';
-import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
-import { isTransient } from '../engine/rules/retry-policy.ts';
+import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 /** Options of `campaign` and `lead`. They are the options of a lock, without `label`. */
 export type CampaignOptions = Omit<LockOptions, 'label'>;

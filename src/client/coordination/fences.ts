@@ -1,12 +1,12 @@
 /** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
 import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
 import { checkArguments, checkOptionNames, optionsOfRead } from '../arguments/checked-options.ts';
+import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
+import type { CallOptions, LockIdentifier, LockToken } from '../arguments/options.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
-import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 
 /** A fenced prefix, as returned by `fences.list`. */
 export interface FencedPrefixInfo {

@@ -1,17 +1,17 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import type { Value } from '../arguments/values.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
-import type { Value } from '../arguments/values.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
-import { isTransient } from '../engine/rules/retry-policy.ts';
 
 /** The client components that locks, elections, semaphores and queues share. */
 export interface CoordinationContext {

@@ -5,19 +5,19 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { untraced } from '../requests/untraced.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import type { WatchUrgency } from '../engine/state/open-watch.ts';
+import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
+import { keyOrRangeToWire } from '../arguments/ranges.ts';
+import type { Value } from '../arguments/values.ts';
 import {
   LOW_URGENCY_PROGRESS_INTERVAL_MS,
   RENEWALS_PER_TTL,
   WATCH_PROGRESS_INTERVAL_MS,
 } from '../engine/rules/timeouts-and-limits.ts';
+import type { WatchUrgency } from '../engine/state/open-watch.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
-import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
-import { keyOrRangeToWire } from '../arguments/ranges.ts';
-import type { Value } from '../arguments/values.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { untraced } from '../requests/untraced.ts';
 
 /**
  * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such keys, which

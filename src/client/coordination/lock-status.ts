@@ -1,8 +1,9 @@
 /** Reads who holds a lock and who waits for it. */
-import { untraced } from '../requests/untraced.ts';
+
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { withBigintJson } from '../arguments/bigint-json.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { namedCall } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';

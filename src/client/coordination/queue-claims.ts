@@ -6,12 +6,11 @@ import {
   MAX_JOBS_PER_TAKE,
   maxAttemptsOf,
   parseJobState,
-  workerIdOf,
   type WorkerState,
+  workerIdOf,
 } from '../../wire/keys/queue-keys.ts';
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { untraced } from '../requests/untraced.ts';
 import { storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -19,6 +18,7 @@ import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { EngineDriver, WatchStream } from '../requests/driver.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
+import { untraced } from '../requests/untraced.ts';
 import { addErrorContext } from './named-errors.ts';
 import { JobClaim } from './queue-claim.ts';
 import type { QueueStore } from './queue-store.ts';

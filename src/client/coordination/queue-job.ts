@@ -5,7 +5,7 @@ import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { toFence } from '../arguments/fence.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
-import { checkDelay, COMPLETION_TARGET, type CompletionTarget } from '../arguments/job-options.ts';
+import { COMPLETION_TARGET, type CompletionTarget, checkDelay } from '../arguments/job-options.ts';
 import { keyBytes } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';

@@ -1,8 +1,8 @@
 /** Turns what a handler has thrown into the texts that are stored with its job, or into a warning. */
 import { encoder } from '../../wire/bytes/text-coders.ts';
+import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import { isError } from '../../wire/thrown.ts';
 import { describeValue } from '../arguments/checked-options.ts';
-import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 
 /** The inner errors of an AggregateError, and the causes, that a failure names. */
 const MAX_INNER_ERRORS = 8;

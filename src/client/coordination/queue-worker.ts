@@ -1,21 +1,21 @@
 /** Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for each. */
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import {
+  checkDuration,
   checkFunction,
   checkInteger,
   checkOptionNames,
-  checkDuration,
 } from '../arguments/checked-options.ts';
-import { untraced } from '../requests/untraced.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { throwIfRejected } from '../requests/responses.ts';
-import { type LockOptions, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
+import { untraced } from '../requests/untraced.ts';
+import { DEFAULT_LOCK_TTL_MS, type LockOptions } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
 import type { JobClaim } from './queue-claim.ts';
-import { type QueueClaimsDeps, CLAIM_RETRY_DELAY_MS, QueueClaims } from './queue-claims.ts';
+import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
 import { toJobWarning } from './queue-reason.ts';
 import type { QueueStore } from './queue-store.ts';

@@ -1,5 +1,5 @@
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import {
@@ -8,7 +8,6 @@ import {
   checkOptionNames,
   optionsOfRead,
 } from '../arguments/checked-options.ts';
-import { untraced } from '../requests/untraced.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
 import {
@@ -25,6 +24,7 @@ import type { DecodedValue, Value } from '../arguments/values.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
 import type { JobClaim } from './queue-claim.ts';

@@ -2,8 +2,8 @@
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import { keyText } from '../arguments/keys.ts';
+import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Lease } from '../leases/lease.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';

@@ -6,16 +6,16 @@
  *   ~semaphore/exports#next/0000000000000061   waits for 57
  */
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { defineCustomInspect } from '../arguments/print.ts';
 import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import {
-  LockHandle,
-  acquireWithLease,
   type AcquireAttempt,
-  type LockOptions,
+  acquireWithLease,
   type CoordinationContext,
+  LockHandle,
+  type LockOptions,
 } from './lock-handle.ts';
-import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
+import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 /**
  * A lock that a limited number of clients can hold at a time, returned by `db.semaphore`.

@@ -2,15 +2,15 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
-import type { Lease } from '../leases/lease.ts';
-import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
-import { untraced } from '../requests/untraced.ts';
-import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
-import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toKeyRange } from '../arguments/ranges.ts';
+import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
+import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { Lease } from '../leases/lease.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { untraced } from '../requests/untraced.ts';
 
 /** Options of calls that wait for other clients, such as `lock` and `campaign`. */
 export interface WaitOptions extends CallOptions {

@@ -11,7 +11,7 @@
  * again when one is deleted. So a release wakes at most `WATCHED_AHEAD` clients, however many wait.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { waitQueuePrefix, toSequentialKey, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import { toSequentialKey, type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Value } from '../arguments/values.ts';
 import type { AcquireAttempt, AcquiredLock, CoordinationContext } from './lock-handle.ts';

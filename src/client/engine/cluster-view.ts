@@ -1,7 +1,8 @@
 /** What the nodes have reported about the cluster. */
-import { parseEndpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { ClientLimits, Topology, TopologyMember } from '../../wire/messages/client-protocol.ts';
+
 import { QuorateError } from '../../wire/errors.ts';
+import type { ClientLimits, Topology, TopologyMember } from '../../wire/messages/client-protocol.ts';
+import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import type { EndpointState } from './state/endpoint.ts';
 import type { NodeConnection } from './state/node-connection.ts';
 

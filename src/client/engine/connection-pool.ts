@@ -9,27 +9,15 @@
  * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
 import type { Millis } from '../../base/clock.ts';
-import type { Revision, ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import type { Revision, ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { compareLineage } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { ClusterView, hasConflictingLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
-import { EndpointState, type RedialUrgency, isPermanentRejection } from './state/endpoint.ts';
-import {
-  protocolViolation,
-  splitBrainError,
-  noNodeReachableError,
-  pingTimeoutError,
-  clusterReplacedError,
-  emptyNodeError,
-  unrelatedClusterError,
-} from './state/request-errors.ts';
-import { type ConnectionId, NodeConnection, type DialRequest } from './state/node-connection.ts';
-import { ReportedRevisions } from './state/proximity.ts';
-import type { FrameBatcher } from './state/frame-batcher.ts';
-import type { RandomFunction } from './rules/retry-policy.ts';
+import { ClusterView, hasConflictingLeaders, memberIdsByAddress, reportedLeader } from './cluster-view.ts';
+import type { ConnectionPoolOptions } from './options.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
+import type { RandomFunction } from './rules/retry-policy.ts';
 import {
   ACTIVE_AFTER_REQUEST_MS,
   DISCOVERY_DELAY_MS,
@@ -40,7 +28,19 @@ import {
   QUIET_PING_INTERVAL_MS,
   SEED_TIMEOUT_MS,
 } from './rules/timeouts-and-limits.ts';
-import type { ConnectionPoolOptions } from './options.ts';
+import { EndpointState, isPermanentRejection, type RedialUrgency } from './state/endpoint.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import { type ConnectionId, type DialRequest, NodeConnection } from './state/node-connection.ts';
+import { ReportedRevisions } from './state/proximity.ts';
+import {
+  clusterReplacedError,
+  emptyNodeError,
+  noNodeReachableError,
+  pingTimeoutError,
+  protocolViolation,
+  splitBrainError,
+  unrelatedClusterError,
+} from './state/request-errors.ts';
 
 export interface ConnectionEvents {
   /** Called when a connection is established while the client has no other. */

@@ -8,33 +8,32 @@
  * Call any number of input methods and then `drain` once, so that requests from one event-loop turn share a frame.
  */
 import type { Millis } from '../../base/clock.ts';
-import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { ConnectionPool } from './connection-pool.ts';
-import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
-import type { ConnectionId, NodeConnection, DialRequest } from './state/node-connection.ts';
-import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
-import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
+import type { ConnectionPoolOptions, RequestTrackerOptions } from './options.ts';
+import { RequestTracker } from './request-tracker.ts';
+import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
+import type { RandomFunction } from './rules/retry-policy.ts';
+import { LATE_TIMER_GRACE_MS, PROCESS_PAUSE_THRESHOLD_MS } from './rules/timeouts-and-limits.ts';
+import type { SessionStatus } from './sessions/session-manager.ts';
+import { needsSequenceNumber } from './sessions/session-writes.ts';
+import { type EndpointStatus, toEndpointStatus } from './state/endpoint.ts';
+import { FrameBatcher, type OutgoingFrame } from './state/frame-batcher.ts';
+import type { ConnectionId, DialRequest, NodeConnection } from './state/node-connection.ts';
+import type { WatchId, WatchParams, WatchUpdate } from './state/open-watch.ts';
 import type {
   FailedMessage,
-  ResultReceiver,
   PendingRequest,
   RequestResult,
+  ResultReceiver,
   TimeoutKind,
   WriteResponseMessage,
 } from './state/request.ts';
-import { RequestTracker } from './request-tracker.ts';
-import type { RandomFunction } from './rules/retry-policy.ts';
-import { computeRoutes } from './state/routing.ts';
-import { RevisionRollbackDetector } from './state/rollback-detector.ts';
-import type { SessionStatus } from './sessions/session-manager.ts';
-import { needsSequenceNumber } from './sessions/session-writes.ts';
-import { LATE_TIMER_GRACE_MS, PROCESS_PAUSE_THRESHOLD_MS } from './rules/timeouts-and-limits.ts';
-import { WatchTracker } from './watch-tracker.ts';
-import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
-
 import * as failures from './state/request-errors.ts';
-import type { ConnectionPoolOptions, RequestTrackerOptions } from './options.ts';
+import { RevisionRollbackDetector } from './state/rollback-detector.ts';
+import { computeRoutes } from './state/routing.ts';
+import { WatchTracker } from './watch-tracker.ts';
 
 export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 

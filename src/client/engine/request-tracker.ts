@@ -5,51 +5,50 @@
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
-import { type NodeConnection, SETTLED } from './state/node-connection.ts';
-import { PendingRequests } from './state/pending-requests.ts';
-import type { FrameBatcher } from './state/frame-batcher.ts';
+import type { RequestTrackerOptions } from './options.ts';
+import { SendQueues } from './queues/send-queues.ts';
 import { StaleRetryGuard } from './queues/stale-retry-guard.ts';
+import { scheduleResends } from './resends.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
-import {
-  type ResponseMessage,
-  type NodeResponse,
-  matchesRequest,
-  type ResultReceiver,
-  mayApplyTwice,
-  type FailedMessage,
-  toClientMessage,
-  newRequest,
-  type PendingRequest,
-  type RequestResult,
-  type TimeoutKind,
-} from './state/request.ts';
+import { bypassesOverloadCheck, isWrite, type RequestPayload } from './rules/request-payload.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
-import { canResendToOtherNode, chooseConnection, type UsableConnections } from './state/routing.ts';
-import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
+import {
+  CLEANUP_TIMEOUT_MS,
+  MIN_RESEND_DELAY_MS,
+  REVISION_READ_TIMEOUT_MS,
+  resendAfterMs,
+  serverTimeoutMs,
+} from './rules/timeouts-and-limits.ts';
 import { SessionManager } from './sessions/session-manager.ts';
 import {
+  assignSequence,
+  decideRetry,
   hasFreeSequence,
   needsSequenceNumber,
   releaseSequence,
   resumeUnknownWrite,
   settleSequence,
   settleSequenceAndTagError,
-  assignSequence,
-  decideRetry,
 } from './sessions/session-writes.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import { type NodeConnection, SETTLED } from './state/node-connection.ts';
+import { PendingRequests } from './state/pending-requests.ts';
 import {
-  serverTimeoutMs,
-  CLEANUP_TIMEOUT_MS,
-  MIN_RESEND_DELAY_MS,
-  resendAfterMs,
-  REVISION_READ_TIMEOUT_MS,
-} from './rules/timeouts-and-limits.ts';
-import { scheduleResends } from './resends.ts';
-import { SendQueues } from './queues/send-queues.ts';
-import { bypassesOverloadCheck, isWrite, type RequestPayload } from './rules/request-payload.ts';
-
+  type FailedMessage,
+  matchesRequest,
+  mayApplyTwice,
+  type NodeResponse,
+  newRequest,
+  type PendingRequest,
+  type RequestResult,
+  type ResponseMessage,
+  type ResultReceiver,
+  type TimeoutKind,
+  toClientMessage,
+} from './state/request.ts';
 import * as failures from './state/request-errors.ts';
-import type { RequestTrackerOptions } from './options.ts';
+import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
+import { canResendToOtherNode, chooseConnection, type UsableConnections } from './state/routing.ts';
 
 export class RequestTracker {
   readonly #outbox: FrameBatcher;

@@ -1,30 +1,13 @@
 /** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is better. */
 import type { Millis } from '../../base/clock.ts';
-import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { DecodeResult } from '../../wire/frames/decoding.ts';
+import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
-import {
-  moreInformativeError,
-  clientClosedError,
-  watchCompactedError,
-  watchStalledError,
-} from './state/request-errors.ts';
-import type { NodeConnection } from './state/node-connection.ts';
-import { OpenWatch, type WatchId, type WatchUpdate, type WatchParams } from './state/open-watch.ts';
-import type { FrameBatcher } from './state/frame-batcher.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
-import {
-  hasOtherUsableConnection,
-  hasCloserWatchConnection,
-  ignoresDistance,
-  type UsableConnections,
-  chooseWatchConnection,
-} from './state/routing.ts';
-import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import {
   MIN_STABLE_CONNECTION_MS,
   QUIET_PING_INTERVAL_MS,
@@ -32,6 +15,23 @@ import {
   WATCH_MOVE_JITTER_MS,
   WATCH_REJECTION_BACKOFF_MS,
 } from './rules/timeouts-and-limits.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import type { NodeConnection } from './state/node-connection.ts';
+import { OpenWatch, type WatchId, type WatchParams, type WatchUpdate } from './state/open-watch.ts';
+import {
+  clientClosedError,
+  moreInformativeError,
+  watchCompactedError,
+  watchStalledError,
+} from './state/request-errors.ts';
+import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
+import {
+  chooseWatchConnection,
+  hasCloserWatchConnection,
+  hasOtherUsableConnection,
+  ignoresDistance,
+  type UsableConnections,
+} from './state/routing.ts';
 
 const REJECTIONS_PER_WARNING = 10;
 

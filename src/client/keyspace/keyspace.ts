@@ -1,36 +1,33 @@
-import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
 import {
+  type CheckedScanOptions,
+  checkAmount,
   checkArguments,
-  type TimeoutAndSignal,
-  checkOptionNames,
-  toConditions,
+  checkArray,
   checkBoolean,
   checkFunction,
-  checkAmount,
+  checkInteger,
   checkKeyTtl,
-  toLifetimeFields,
-  toTtlField,
-  checkArray,
+  checkOptionNames,
   checkReadOptions,
   checkScanOptions,
-  type CheckedScanOptions,
-  sequentialOptionOf,
-  checkInteger,
   optionsOfRead,
+  sequentialOptionOf,
+  type TimeoutAndSignal,
+  toConditions,
+  toLifetimeFields,
+  toTtlField,
   withoutIndex,
 } from '../arguments/checked-options.ts';
-import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { DecodedValue, Value } from '../arguments/values.ts';
-import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
-import type { ResponseMessage } from '../engine/state/request.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import { type Codec, checkCodec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
+import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { Key } from '../arguments/keys.ts';
+import { type KeyspaceView, ROOT_KEYSPACE_VIEW, VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type {
   CallOptions,
   CountOptions,
@@ -42,39 +39,42 @@ import type {
   TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
+import type { Range } from '../arguments/ranges.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import {
   pageFromResponse,
   queryAtRevision,
   recordsFromResponse,
 } from '../requests/read-queries-and-pages.ts';
-import type { Range } from '../arguments/ranges.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 import {
-  unwrapReadResponse,
-  toIncrementResult,
-  toDeleteResult,
-  type DeleteResult,
-  toReadMetadata,
-  type IncrementResult,
-  toPutResult,
-  type PutResult,
   asReadResponse,
+  type DeleteResult,
   type EntryWithMetadata,
+  type IncrementResult,
+  type PutResult,
+  toDeleteResult,
+  toIncrementResult,
+  toPutResult,
+  toReadMetadata,
+  unwrapReadResponse,
   unwrapWriteResponse,
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
 import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
+import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
+import { Watch } from '../watch/watch.ts';
+import type { WatchOptions } from '../watch/watch-options.ts';
 import { commitTransaction } from './commit.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
-import { revert, type RevertOptions, type RevertResult } from './revert.ts';
+import { type RevertOptions, type RevertResult, revert } from './revert.ts';
+import { type Transaction, type TransactionBody, transact } from './transact.ts';
 import { TransactionTurn } from './transaction-turns.ts';
-import { transact, type Transaction, type TransactionBody } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
-import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
-import { type KeyspaceView, VIEW_PROPERTY, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
-import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
-import type { WatchOptions } from '../watch/watch-options.ts';
-import { Watch } from '../watch/watch.ts';
+import type { AnyTxnResult, StrictTxn, TxnResult, TxnStep, TxnSuccess } from './txn-types.ts';
 
 const NO_OPTIONS = {};
 const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, ROOT_KEYSPACE_VIEW);

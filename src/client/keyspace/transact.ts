@@ -7,27 +7,29 @@
  *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import type {
+  Compare,
+  KeyRange,
+  KvRecord,
+  Operation,
+  ScanQuery,
+} from '../../wire/messages/client-protocol.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
-  checkNoUnknownFields,
   checkAmount,
+  checkArray,
+  checkNoUnknownFields,
+  checkReadHasNoOptions,
+  checkScanOptions,
+  JOB_OPTIONS,
   toLifetimeFields,
   toTtlField,
-  checkArray,
-  checkScanOptions,
   withoutIndex,
-  JOB_OPTIONS,
-  checkReadHasNoOptions,
 } from '../arguments/checked-options.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
-import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { keyBytes, keyText } from '../arguments/keys.ts';
-import type { Key } from '../arguments/keys.ts';
-import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
-import type { DecodedValue, Value } from '../arguments/values.ts';
-import type { KeyspaceView, HasKeyspaceView } from '../arguments/keyspace-view.ts';
+import { isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
 import {
   type Completable,
   type CompletionTarget,
@@ -38,17 +40,15 @@ import {
   pushTargetOf,
   toPush,
 } from '../arguments/job-options.ts';
-import type {
-  Compare,
-  KeyRange,
-  KvRecord,
-  Operation,
-  ScanQuery,
-} from '../../wire/messages/client-protocol.ts';
-import { isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import type { Key } from '../arguments/keys.ts';
+import { keyBytes, keyText } from '../arguments/keys.ts';
+import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
+import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.

@@ -12,10 +12,10 @@
  *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
  */
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
+import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 import { keyBytes } from '../arguments/keys.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
-import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 
 /** The keys that an attempt has read and written, with the prefix of their namespace. */

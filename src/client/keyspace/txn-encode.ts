@@ -1,4 +1,6 @@
 /** Converts a transaction to its wire form. Unknown fields are rejected, so that a misspelled condition is not ignored. */
+
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type {
   Compare,
   Fence,
@@ -7,30 +9,31 @@ import type {
   TxnOperation,
   TxnStep as WireStep,
 } from '../../wire/messages/client-protocol.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
 import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import {
+  checkAmount,
+  checkArray,
+  checkAtRevision,
+  checkBoolean,
+  checkInt64,
+  checkInteger,
+  checkNoUnknownFields,
+  checkScanOptions,
   DELETE_OPTIONS,
   JOB_OPTIONS,
   PUT_OPTIONS,
-  checkNoUnknownFields,
+  sequentialOptionOf,
   toConditions,
-  checkBoolean,
-  checkAmount,
-  checkInt64,
   toLifetimeFields,
   toTtlField,
-  checkArray,
-  checkAtRevision,
-  checkScanOptions,
-  sequentialOptionOf,
-  checkInteger,
 } from '../arguments/checked-options.ts';
 import { toFenceField } from '../arguments/fence.ts';
 import { visibleSubranges } from '../arguments/internal-keys.ts';
+import { pushTargetOf, toPush } from '../arguments/job-options.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
 import { countQuery } from '../requests/scan.ts';
 import { splitStep } from '../requests/split-steps.ts';
-import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
 import type {
   CountStep,
   GetManyStep,
@@ -42,8 +45,6 @@ import type {
   TxnCompare,
   TxnStep,
 } from './txn-types.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import { pushTargetOf, toPush } from '../arguments/job-options.ts';
 
 const TXN_FIELDS = ['when', 'do', 'otherwise'];
 const RANGE_FIELDS = ['prefix', 'start', 'end'];

@@ -1,17 +1,17 @@
 /** Converts the response to a transaction into one SDK result for each step. */
 import type { StepResult, TxnResponse } from '../../wire/messages/client-protocol.ts';
 import type { Entry } from '../arguments/entry.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import {
   toDeleteResult,
-  unexpectedResponse,
   toIncrementResult,
   toPushResult,
   toPutResult,
+  unexpectedResponse,
 } from '../requests/responses.ts';
-import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { mergeDeleteResults, mergeScanResults } from '../requests/split-steps.ts';
 import { resolveKeyspaceView } from './txn-encode.ts';
+import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
 
 type AnyStep = TxnStep<unknown>;
 type UntypedSteps = readonly AnyStep[];

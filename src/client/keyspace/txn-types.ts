@@ -1,6 +1,8 @@
 /** The types of transactions and their results. The type of each result is derived from the type of its step. */
 import type { Entry } from '../arguments/entry.ts';
+import type { JobOptions, Pushable } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
+import type { HasKeyspaceView } from '../arguments/keyspace-view.ts';
 import type {
   CounterTtlOption,
   FenceOptions,
@@ -11,10 +13,8 @@ import type {
   TtlOptions,
 } from '../arguments/options.ts';
 import type { Range, RangeBounds } from '../arguments/ranges.ts';
-import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 import type { Value } from '../arguments/values.ts';
-import type { JobOptions, Pushable } from '../arguments/job-options.ts';
-import type { HasKeyspaceView } from '../arguments/keyspace-view.ts';
+import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 
 /**
  * An atomic transaction, the argument of `db.txn`.

@@ -2,12 +2,12 @@ import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
-import { untraced } from '../requests/untraced.ts';
-import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
-import type { ClockReading } from '../requests/platform.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
+import type { ClockReading } from '../requests/platform.ts';
+import { untraced } from '../requests/untraced.ts';
 
 /** The client functions that a `Lease` needs. */
 export interface LeaseContext {

@@ -1,27 +1,28 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by id, and `db.lease`. */
-import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
+
 import { QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
+import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import {
   checkArguments,
-  checkOptionNames,
-  checkInt64,
-  checkLeaseId,
-  checkInteger,
-  optionsOfRead,
   checkDuration,
+  checkInt64,
+  checkInteger,
+  checkLeaseId,
+  checkOptionNames,
+  optionsOfRead,
 } from '../arguments/checked-options.ts';
-import { isTransient } from '../engine/rules/retry-policy.ts';
-import { untraced } from '../requests/untraced.ts';
 import { keyText } from '../arguments/keys.ts';
-import { Lease } from './lease.ts';
-import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
-import { resolveWrite, parseWriteId } from '../requests/resolve-write.ts';
+import { untraced } from '../requests/untraced.ts';
+import { Lease } from './lease.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {

@@ -1,10 +1,10 @@
 /** Lets operators list and close the sessions of all clients. The SDK manages its own session automatically. */
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
+import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** The state of a session when the cluster responded. */

@@ -1,6 +1,7 @@
 /** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
+
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';

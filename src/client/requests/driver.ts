@@ -1,40 +1,39 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { clusterReplacedError } from '../engine/state/request-errors.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
-import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
+import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
-import { IS_UNTRACED } from './untraced.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
-import { alreadyAbortedError, queueFullError } from '../engine/state/request-errors.ts';
-import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
-import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import { operationNameOf } from '../engine/rules/request-payload.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
+import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
+import type { WatchId, WatchParams, WatchUpdate } from '../engine/state/open-watch.ts';
 import {
   type PromiseCallbacks,
   type ResponseMessage,
   settleCallerPromise,
   type TimeoutKind,
 } from '../engine/state/request.ts';
-import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { alreadyAbortedError, clusterReplacedError, queueFullError } from '../engine/state/request-errors.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
-import { operationNameOf } from '../engine/rules/request-payload.ts';
-import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import {
-  dial,
-  type ClockReading,
-  type Platform,
+  type CallDescription,
   type ClientCredentials,
   type ClientSocket,
-  type CallDescription,
+  type ClockReading,
+  dial,
+  type Platform,
   type TransactScope,
 } from './platform.ts';
-import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
 import { throwIfRejected } from './responses.ts';
+import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
+import { IS_UNTRACED } from './untraced.ts';
 import { rateLimitedWarnings } from './warnings.ts';
 
 /**

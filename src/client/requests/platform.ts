@@ -3,8 +3,8 @@
  * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 

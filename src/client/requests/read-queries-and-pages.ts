@@ -8,7 +8,7 @@ import type {
   ScanQuery,
 } from '../../wire/messages/client-protocol.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
-import { unwrapReadResponse, unexpectedResponse } from './responses.ts';
+import { unexpectedResponse, unwrapReadResponse } from './responses.ts';
 
 /** Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current state. */
 export function queryAtRevision(

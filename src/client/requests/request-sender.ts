@@ -1,17 +1,17 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { toTimeoutAndSignal, type TimeoutAndSignal, checkReadOptions } from '../arguments/checked-options.ts';
-import { IS_UNTRACED, untraced } from './untraced.ts';
-import type { CancellableCall, EngineDriver } from './driver.ts';
-import type { ResponseMessage } from '../engine/state/request.ts';
-import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
-import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import { checkReadOptions, type TimeoutAndSignal, toTimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
+import type { CancellableCall, EngineDriver } from './driver.ts';
 import { asReadResponse } from './responses.ts';
+import { IS_UNTRACED, untraced } from './untraced.ts';
 
 /** The smallest valid key: a single zero byte. */
 const FIRST_KEY = Uint8Array.of(0);

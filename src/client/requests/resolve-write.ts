@@ -1,23 +1,24 @@
 /** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
-import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
+import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { resolvePayload, type WriteId } from '../engine/rules/request-payload.ts';
 import type { EngineDriver } from './driver.ts';
-import { withBigintJson } from '../arguments/bigint-json.ts';
 import {
-  toIncrementResult,
-  toDeleteResult,
   type DeleteResult,
   type IncrementResult,
-  toPushResult,
   type PushResult,
-  toPutResult,
   type PutResult,
+  toDeleteResult,
+  toIncrementResult,
+  toPushResult,
+  toPutResult,
   unwrapWriteResponse,
 } from './responses.ts';
-import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 
 /** The final outcome of a write, as returned by `db.resolve`. */
 export type ResolvedWrite =

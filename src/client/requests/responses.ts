@@ -1,13 +1,14 @@
 /** Converts the nodes' responses to the results that SDK methods return. */
-import type { AnyQueryResult, ReadLevel, OperationResponse } from '../../wire/messages/client-protocol.ts';
+
+import { hasType } from '../../base/has-type.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
-import type { ResponseMessage, ReadResponse } from '../engine/state/request.ts';
-import type { Entry } from '../arguments/entry.ts';
+import type { AnyQueryResult, OperationResponse, ReadLevel } from '../../wire/messages/client-protocol.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { Entry } from '../arguments/entry.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';
-import { hasType } from '../../base/has-type.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { ReadResponse, ResponseMessage } from '../engine/state/request.ts';
 
 /** The result of `put`. */
 export interface PutResult<Out = Uint8Array> {

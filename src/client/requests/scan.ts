@@ -4,13 +4,13 @@
  */
 import type { Bytes, KeyRange, Query, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
-import type { CancellableCall } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { queryAtRevision, pageFromResponse } from './read-queries-and-pages.ts';
-import type { RecordPage } from './read-queries-and-pages.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { type BoundedRange, isInAnyRange, isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { rangeAfter } from '../arguments/ranges.ts';
+import type { CancellableCall } from './driver.ts';
+import type { RecordPage } from './read-queries-and-pages.ts';
+import { pageFromResponse, queryAtRevision } from './read-queries-and-pages.ts';
 import { unwrapReadResponse } from './responses.ts';
 import { mergeScanResults, splitStep } from './split-steps.ts';
 

@@ -5,9 +5,10 @@
  * 2. Wait until the cache has reached R. It then contains every write that was acknowledged before T.
  * 3. Measure the cache's age from T, and start over after a pause.
  */
-import { untraced } from '../requests/untraced.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+
 import type { ClockReading } from '../requests/platform.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { untraced } from '../requests/untraced.ts';
 
 export const DISTANT_PAST: ClockReading = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
 

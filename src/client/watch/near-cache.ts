@@ -1,33 +1,33 @@
-import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import {
+  checkDuration,
   checkFunction,
   checkInteger,
-  type TimeoutAndSignal,
-  optionsOfRead,
   checkOptionNames,
   checkReadHasNoOptions,
-  checkDuration,
+  optionsOfRead,
+  type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
-import { freezeIfPlain } from '../arguments/plain-data.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
-import { untraced } from '../requests/untraced.ts';
-import type { WatchStatus } from '../engine/watch-tracker.ts';
-import { compareKeys } from '../arguments/keys.ts';
+import { isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
+import { compareKeys } from '../arguments/keys.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { freezeIfPlain } from '../arguments/plain-data.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { DeepReadonly } from '../arguments/value-types.ts';
-import { CacheAgeTracker, DISTANT_PAST } from './cache-age.ts';
-import type { WatchBatch } from './watch-options.ts';
-import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import { isInAnyRange } from '../arguments/internal-keys.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import type { WatchStatus } from '../engine/watch-tracker.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { untraced } from '../requests/untraced.ts';
+import { CacheAgeTracker, DISTANT_PAST } from './cache-age.ts';
+import { Watch } from './watch.ts';
+import type { WatchBatch } from './watch-options.ts';
 
 /** Options of `cache`. */
 export interface CacheOptions {

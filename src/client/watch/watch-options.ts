@@ -1,12 +1,13 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
-import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
+
 import { invalidArgumentError } from '../../wire/errors.ts';
+import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import {
-  checkOptionNames,
   checkBoolean,
-  describeValue,
-  checkInteger,
   checkDuration,
+  checkInteger,
+  checkOptionNames,
+  describeValue,
 } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';

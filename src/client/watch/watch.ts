@@ -1,28 +1,28 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { type TimeoutAndSignal, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
-import type { WatchStream } from '../requests/driver.ts';
-import type { WatchUpdate } from '../engine/state/open-watch.ts';
-import type { WatchStatus } from '../engine/watch-tracker.ts';
+import { checkReadOptions, checkScanOptions, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { RecordPage } from '../requests/read-queries-and-pages.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
+import type { WatchUpdate } from '../engine/state/open-watch.ts';
+import type { WatchStatus } from '../engine/watch-tracker.ts';
+import type { WatchStream } from '../requests/driver.ts';
+import type { RecordPage } from '../requests/read-queries-and-pages.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 import { fetchPages } from '../requests/scan.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { AsyncQueue } from './async-queue.ts';
 import {
   type CheckedWatchOptions,
+  checkWatchOptions,
   type WatchBatch,
   type WatchEvent,
-  checkWatchOptions,
   type WatchOptions,
 } from './watch-options.ts';
-import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 
 interface ResolvedWatchParams extends CheckedWatchOptions {
   readonly range: KeyRange;

@@ -1,8 +1,9 @@
 /** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
-import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
-import type { ClusterReport, NodeReport } from '../../health/report.ts';
+
 import { isConnectedTo, type MemberStatus, type NodeStatus } from '../../admin/status.ts';
-import { type Lineage, compareLineage } from '../../wire/names/lineage.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
+import { compareLineage, type Lineage } from '../../wire/names/lineage.ts';
 
 /**
  * Why the page has no status from a node. `unreachable`: the connection fails. `late`: the node does not respond in time.

@@ -1,5 +1,5 @@
 /** Caches the recent events and load samples of all nodes in memory, so that the page fetches only new data. */
-import type { LoadSample, NodeEvent, EventsReport } from './events-report.ts';
+import type { EventsReport, LoadSample, NodeEvent } from './events-report.ts';
 import { PartitionHistory } from './partition-history.ts';
 
 /** How long load samples are kept: slightly more than five minutes, the longest period that the charts show. */

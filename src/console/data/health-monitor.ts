@@ -1,10 +1,11 @@
 /** Polls every node once a second, and keeps the responses. */
-import { globalTimers, sleep } from '../../base/wait.ts';
+
 import type { ArgumentsOf } from '../../admin/client.ts';
+import { globalTimers, sleep } from '../../base/wait.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
 import { toEventsReport } from './events-report.ts';
-import { ORIGIN_NODE, type NodeHttpClient, type PollResult } from './node-http-client.ts';
+import { type NodeHttpClient, ORIGIN_NODE, type PollResult } from './node-http-client.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** How long the page waits for a relayed response before it also asks the member itself. */

@@ -1,11 +1,12 @@
 /** Formats the result of `diagnose` as the headline of the page. */
+
+import { type ClusterHealth, diagnose } from '../../health/diagnose.ts';
 import {
-  type FindingCause,
   FINDING_CAUSES,
   type Finding,
+  type FindingCause,
   type Severity,
 } from '../../health/finding-causes.ts';
-import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { votersLabel } from '../../health/report.ts';
 import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 

@@ -1,5 +1,6 @@
 /** Who is connected, and what each principal uses. */
 import type { VNode } from 'preact';
+
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';

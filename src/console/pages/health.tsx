@@ -1,6 +1,7 @@
 /** The first page: the health of the cluster, its last minutes, and the buttons for a transfer and a backup. */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
+
 import { ROUTES } from '../../admin/routes.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { mergeEvents } from '../data/events.ts';
@@ -15,11 +16,11 @@ import { Charts, recentAverage } from '../views/charts.ts';
 import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
 import { FindingList, SummaryView } from '../views/summary-view.tsx';
 import {
+  buildTimeline,
   EventList,
   LeaderTimeline,
-  timeAxisMinutes,
-  buildTimeline,
   type TimelineData,
+  timeAxisMinutes,
 } from '../views/timeline-view.tsx';
 import { ZonesTable } from '../views/zones-view.tsx';
 

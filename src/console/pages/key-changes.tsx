@@ -1,12 +1,13 @@
 /** The latest changes below a prefix. They lead to keys that were deleted, or whose names the user does not know. */
 import type { VNode } from 'preact';
+
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { type RecentChange, readRecentChanges } from '../store/recent-changes.ts';
 
 export function KeyChanges({ params }: Pick<PageAddress, 'params'>): VNode {

@@ -1,6 +1,7 @@
 /** One key: its value, its history, and what can be done with it. */
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+
 import type { Entry, KeyHistory, KeyVersion } from '../../client/exports.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
@@ -10,7 +11,7 @@ import { Pager } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
 import { DiffView, ValueView } from '../parts/value.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyEditor } from './key-editor.tsx';
 

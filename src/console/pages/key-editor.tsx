@@ -1,14 +1,15 @@
 /** Creates a key, or changes it if it is still as it was when the editor opened. */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+
 import { parseQuantity } from '../../base/units.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { formatBytes } from '../data/format.ts';
 import { ErrorMessage, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { DiffView } from '../parts/value.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
-import { draftToBytes, type ValueDraft, bytesToDraft, isJson } from '../store/values.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
+import { bytesToDraft, draftToBytes, isJson, type ValueDraft } from '../store/values.ts';
 
 interface EditorProps {
   readonly name: string;

@@ -1,12 +1,13 @@
 /** The page of keys: the tree or the results of a search on one side, and the chosen key on the other. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { listDirectory, MAX_SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyChanges } from './key-changes.tsx';

@@ -1,12 +1,13 @@
 /** The list of leases, and the keys of one lease. */
 import type { VNode } from 'preact';
+
 import type { LeaseState } from '../../client/exports.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 
 const PAGE_LEASES = 100;

@@ -1,5 +1,6 @@
 /** Locks, elections and semaphores: who holds each, and who waits for it. */
 import type { VNode } from 'preact';
+
 import type { Db } from '../../client/exports.ts';
 import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
@@ -8,7 +9,7 @@ import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 
 type Lock = Awaited<ReturnType<Db['listLocks']>>['items'][number];
 type Holder = Lock['holders'][number];

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+
 import type { LoginCredentials } from '../data/node-http-client.ts';
 import { ErrorMessage, useAction } from '../parts/feedback.tsx';
 

@@ -1,6 +1,7 @@
 /** One queue: its jobs of one status, or one job with its last failure. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+
 import type { JobInfo, JobStatus } from '../../client/exports.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
@@ -9,7 +10,7 @@ import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';
 import { Pager, Table } from '../parts/table.tsx';
 import { EscapedName, escapeHiddenCharacters } from '../parts/text.tsx';
 import { ValueView } from '../parts/value.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 import { tryDecodeText } from '../store/values.ts';
 

@@ -1,12 +1,13 @@
 /** Queues with the numbers of their jobs. */
 import type { VNode } from 'preact';
+
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { OldestJobAge } from '../parts/oldest-job.tsx';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
-import { type PageAddress, linkTo } from '../store/address.ts';
+import { linkTo, type PageAddress } from '../store/address.ts';
 import { QueueJobs } from './queue-jobs.tsx';
 
 const PAGE_QUEUES = 50;

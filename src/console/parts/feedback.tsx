@@ -1,6 +1,7 @@
 /** Shows the progress and the failure of reads and of actions. */
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
+
 import { QuorateError } from '../../client/exports.ts';
 import type { ListingKind } from '../store/permissions.ts';
 import { type LiveQueryResult, useSession } from './live.ts';

@@ -1,6 +1,7 @@
 /** Keeps the data of a view current. */
 import { createContext } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
+
 import { globalTimers, sleep } from '../../base/wait.ts';
 import { type Db, QuorateError, type Range } from '../../client/exports.ts';
 import type { ConsoleSession } from '../store/session.ts';

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+
 import { keyText } from '../../client/arguments/keys.ts';
 import { OLDEST_JOB_CANDIDATES, parseJobState } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';

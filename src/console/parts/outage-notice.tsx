@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+
 import { findConnectionProblem } from '../data/node-http-client.ts';
 import { useLiveQuery, useSession } from './live.ts';
 import { EscapedName } from './text.tsx';

@@ -1,6 +1,7 @@
 /** The table of the pages that list things. On a narrow screen each row becomes a card. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+
 import { linkTo } from '../store/address.ts';
 
 interface TableProps<Row> {

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+
 import { formatDuration } from '../data/format.ts';
 import { useSession } from './live.ts';
 

@@ -2,6 +2,7 @@
 import { diffLines } from 'diff';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
+
 import { formatBytes } from '../data/format.ts';
 import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
 import { escapeHiddenCharacters } from './text.tsx';

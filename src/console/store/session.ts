@@ -2,7 +2,7 @@
 import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
-import { ORIGIN_NODE, type LoginCredentials, NodeHttpClient } from '../data/node-http-client.ts';
+import { type LoginCredentials, NodeHttpClient, ORIGIN_NODE } from '../data/node-http-client.ts';
 import { LoginPermissions } from './permissions.ts';
 
 export interface ConsoleSession {

@@ -1,7 +1,8 @@
 /** Charts of request rate, error rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
-import type { TimeSpan, TimelineData } from './timeline-view.tsx';
+
 import { formatMilliseconds, formatRate, roundUpToAxisLimit } from '../data/format.ts';
+import type { TimelineData, TimeSpan } from './timeline-view.tsx';
 
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */

@@ -1,8 +1,9 @@
+import type { VNode } from 'preact';
+
+import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
 import { formatDuration as formatAge } from '../../health/format.ts';
 import { type ClusterReport, isStableRole, progressOf } from '../../health/report.ts';
-import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
-import type { VNode } from 'preact';
 import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
 
 const COLUMNS = [

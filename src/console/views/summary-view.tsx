@@ -1,8 +1,9 @@
+import type { VNode } from 'preact';
+
 import { FINDING_CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
-import type { VNode } from 'preact';
-import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
 import { formatDuration, formatRate } from '../data/format.ts';
+import type { HealthSummary, StatusTone } from '../data/health-summary.ts';
 
 /** The symbol for each severity, so that severity is not shown by color alone. */
 const SIGNS: Readonly<Record<StatusTone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };

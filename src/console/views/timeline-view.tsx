@@ -1,12 +1,14 @@
 /** Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events. */
+
+import type { VNode } from 'preact';
+
 import { formatPairs } from '../../health/links.ts';
-import { formatDuration } from '../data/format.ts';
-import type { PartitionPeriod } from '../data/partition-history.ts';
-import { toLoadSeries } from '../data/load-series.ts';
 import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
+import { formatDuration } from '../data/format.ts';
 import type { LeaderPeriod } from '../data/leader-periods.ts';
-import type { VNode } from 'preact';
+import { toLoadSeries } from '../data/load-series.ts';
+import type { PartitionPeriod } from '../data/partition-history.ts';
 
 const STEPS = 150;
 /**

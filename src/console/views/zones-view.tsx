@@ -1,5 +1,6 @@
-import { formatFailoverLoad, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 import type { VNode } from 'preact';
+
+import { formatFailoverLoad, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 
 const COLUMNS = [
   'Zone',

@@ -3,15 +3,15 @@ import type { LocalWatchMessage } from '../../api/local-client.ts';
 import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
-import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
+import type { CallContext } from '../contract/call-context.ts';
+import { GRPC, toEtcdError } from '../contract/etcd-errors.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import type { Event } from '../schema/kv.ts';
 import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
-import type { CallContext } from '../contract/call-context.ts';
-import { toEtcdError, GRPC } from '../contract/etcd-errors.ts';
+import { RECORD_OVERHEAD_BYTES, toKeyValue } from './kv/key-ranges.ts';
 import type { StreamFailure } from './stream-failure.ts';
-import { toKeyValue, RECORD_OVERHEAD_BYTES } from './kv/key-ranges.ts';
 
 /** The flow-control window of a watch: how many bytes of events the node may send that the client has not read yet. */
 const WINDOW_BYTES = 512 * 1024;

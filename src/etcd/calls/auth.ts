@@ -3,6 +3,7 @@
  * have keys, so these methods neither show nor change the permissions `observe`, `snapshot` and `all` of a role.
  */
 import { unescape } from 'node:querystring';
+
 import type { AccessChange, ChangeRejectionReason } from '../../kv/access/changes.ts';
 import type { KeyGrant } from '../../kv/access/rules.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -10,7 +11,7 @@ import { percentEncode } from '../../wire/names/principals.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { type ETCD_ERRORS, EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { ClusterActions } from '../contract/node.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../protobuf/types.ts';
 import type * as schema from '../schema/auth.ts';
 import type { HeaderResponse } from '../schema/cluster.ts';

@@ -6,9 +6,9 @@ import {
   type MemberRejection,
 } from '../../wire/messages/member-change.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import type { EtcdMember } from '../contract/node.ts';
 import { type ETCD_ERRORS, etcdError } from '../contract/etcd-errors.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { EtcdMember } from '../contract/node.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
 

@@ -1,20 +1,21 @@
 /** Implements etcd's `Election` service, with which clients elect a leader among themselves. */
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
-import type * as schema from '../schema/lock.ts';
+
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
-import { watchChanges } from './watch-changes.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
+import type * as schema from '../schema/lock.ts';
+import { createRevisionEquals, toKeyRangeOrEmpty, toKeyValue } from './kv/key-ranges.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
 import {
-  joinQueue,
-  readFirstWaiter,
   isStillQueued,
+  joinQueue,
   leaveQueue,
-  type Waiter,
   queueKeyRange,
+  readFirstWaiter,
+  type Waiter,
   waitUntilFirst,
 } from './wait-queue.ts';
-import { createRevisionEquals, toKeyValue, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
+import { watchChanges } from './watch-changes.ts';
 
 type AsyncResponse<Type> = Promise<PartialMessage<MessageOf<Type>>>;
 

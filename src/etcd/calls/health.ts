@@ -1,7 +1,7 @@
 /** `grpc.health.v1.Health/Check`, which load balancers and Kubernetes use. */
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, GRPC } from '../contract/etcd-errors.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import type { HealthCheckRequest, HealthCheckResponse } from '../schema/auth.ts';
 
 /** Reports whether the node is serving. Accepts only the empty service name, which in gRPC means the whole server. */

@@ -1,15 +1,15 @@
 /** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
 import type { Bytes, LeaseInfo } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
-import type * as schema from '../schema/lease.ts';
-import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
 import { PENDING_MESSAGE_OVERHEAD_BYTES } from '../link/node-link.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
+import type * as schema from '../schema/lease.ts';
+import { sortIncrementally } from './kv/incremental-map-sort.ts';
+import { executeWrite } from './kv/put-delete-compact.ts';
 import { type QueryResponse, runLeaseOrFenceQuery } from './run-query.ts';
 import { StreamFailure } from './stream-failure.ts';
-import { executeWrite } from './kv/put-delete-compact.ts';
-import { sortIncrementally } from './kv/incremental-map-sort.ts';
 
 /** Minimum TTL in seconds. As in etcd, a shorter TTL is raised to this value without an error. */
 const MIN_TTL = 2;

@@ -1,7 +1,8 @@
 /** Implements etcd's methods `Lock.Lock` and `Lock.Unlock`. */
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
-import type * as schema from '../schema/lock.ts';
+
 import type { CallContext } from '../contract/call-context.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
+import type * as schema from '../schema/lock.ts';
 import { deleteRange } from './kv/put-delete-compact.ts';
 import { joinQueue, waitUntilFirst } from './wait-queue.ts';
 

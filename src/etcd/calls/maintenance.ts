@@ -1,13 +1,14 @@
 /** Implements etcd's `Maintenance` service. */
 import { createHash } from 'node:crypto';
+
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import { ETCD_VERSION } from '../contract/version.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../protobuf/types.ts';
 import type * as schema from '../schema/cluster.ts';
-import { currentRevision } from './revision.ts';
 import { RevisionReader } from './kv/revision-reader.ts';
+import { currentRevision } from './revision.ts';
 
 const ALL_KEYS = { start: Uint8Array.of(0), end: new Uint8Array(0) };
 const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, filter: undefined };

@@ -1,4 +1,6 @@
 /** Linearizable queries that are not about ranges of keys. */
+
+import { hasType } from '../../base/has-type.ts';
 import type {
   MetadataQuery,
   MetadataResult,
@@ -6,7 +8,6 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { hasType } from '../../base/has-type.ts';
 
 export interface QueryResponse<Type extends QueryName> {
   readonly result: Extract<MetadataResult, { type: Type }>;

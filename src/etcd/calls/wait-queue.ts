@@ -8,17 +8,17 @@
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { CallContext } from '../contract/call-context.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import { toList } from '../protobuf/streamed.ts';
 import { RangeRequest, type RangeResponse } from '../schema/kv.ts';
-import type { CallContext } from '../contract/call-context.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
-import { watchChanges } from './watch-changes.ts';
-import { runLeaseOrFenceQuery } from './run-query.ts';
-import { executeWrite } from './kv/put-delete-compact.ts';
-import { grantLease } from './leases.ts';
-import { readRange } from './kv/range.ts';
 import { createRevisionEquals } from './kv/key-ranges.ts';
+import { executeWrite } from './kv/put-delete-compact.ts';
+import { readRange } from './kv/range.ts';
+import { grantLease } from './leases.ts';
+import { runLeaseOrFenceQuery } from './run-query.ts';
+import { watchChanges } from './watch-changes.ts';
 
 /** TTL in seconds of the lease that is granted for a waiter's key if the client supplies no lease. */
 const LEASE_TTL = 60;

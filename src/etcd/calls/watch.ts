@@ -1,15 +1,16 @@
 /** Implements etcd's method `Watch.Watch`, which multiplexes any number of watches over one stream. */
 import { setImmediate } from 'node:timers/promises';
+
 import { QuorateError } from '../../wire/errors.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
+import { ETCD_ERRORS, etcdError, toEtcdError } from '../contract/etcd-errors.ts';
+import { PENDING_MESSAGE_OVERHEAD_BYTES } from '../link/node-link.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { ETCD_ERRORS, etcdError, toEtcdError } from '../contract/etcd-errors.ts';
-import { type CallContext, responseHeader } from '../contract/call-context.ts';
+import { ActiveWatch, NO_WATCH, type WatchResponseStream, watchRejection } from './active-watch.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
-import { PENDING_MESSAGE_OVERHEAD_BYTES } from '../link/node-link.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { StreamFailure } from './stream-failure.ts';
-import { NO_WATCH, ActiveWatch, watchRejection, type WatchResponseStream } from './active-watch.ts';
 
 type SendResponse = (response: PartialMessage<WatchResponse>) => Promise<void>;
 

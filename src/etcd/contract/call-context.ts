@@ -1,7 +1,8 @@
 /** The context that the handler of an etcd method receives for each call, whether over gRPC or JSON. */
+
+import type { NodeLink } from '../link/node-link.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { ResponseHeader } from '../schema/kv.ts';
-import type { NodeLink } from '../link/node-link.ts';
 import type { CallWriteTracker } from './call-write-tracker.ts';
 import type { ClusterActions, EtcdAdapterDeps } from './node.ts';
 

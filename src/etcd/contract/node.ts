@@ -1,13 +1,14 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
-import type { Clock } from '../../base/clock.ts';
+
 import type { ConnectionOpener } from '../../api/connection.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { EtcdError } from './etcd-errors.ts';
 import type { LeaderPresence } from './leader-presence.ts';
-import type { MemberChange } from '../../wire/messages/member-change.ts';
 
 /** The settings of a node that limit calls; see wire/node-defaults.ts. */
 export interface EtcdLimits {

@@ -1,9 +1,10 @@
 /** Parses a request body that consists of a sequence of JSON objects. */
-import { etcdError } from '../contract/etcd-errors.ts';
-import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
-import type { Json } from '../protobuf/types.ts';
-import { messageOf } from '../../wire/thrown.ts';
+
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
+import type { Json } from '../protobuf/types.ts';
+import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA, COLON] = Buffer.from('"\\[]{},:');
 /** An integer with this many digits, such as a lease id, may be rounded by `JSON.parse`. */

@@ -1,15 +1,16 @@
 /** etcd's JSON gateway: each gRPC method has a URL path, and its requests and responses are sent as JSON. */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
+
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
-import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
+import { EtcdError, GRPC, toEtcdError } from '../contract/etcd-errors.ts';
+import type { EncodedParts, EtcdMethod, MessageFormat } from '../methods/method.ts';
 import { stringifyIncrementally } from '../protobuf/large-message.ts';
 import { totalLength } from '../protobuf/streamed.ts';
-import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
-import { withoutPool } from '../../wire/bytes/unpooled.ts';
+import { MalformedMessage } from '../protobuf/wire.ts';
 import { type JsonBodyLimits, readJsonMessages } from './json-messages.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 export const JSON_FORMAT: MessageFormat<Json> = {
   read: (type, body) => type.fromJson(body),

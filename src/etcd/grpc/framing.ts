@@ -1,8 +1,9 @@
 /** gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte length. */
 import type { Readable } from 'node:stream';
+
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 export const LENGTH_PREFIX_BYTES = 5;
 /**

@@ -11,9 +11,10 @@
  */
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+
 import type { Cancel, Clock } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { ConnectionMemoryAccount, CallMeter, OpenMemoryAccount } from '../contract/call-meter.ts';
+import type { CallMeter, ConnectionMemoryAccount, OpenMemoryAccount } from '../contract/call-meter.ts';
 import { etcdError } from '../contract/etcd-errors.ts';
 import { abortCall } from './server.ts';
 

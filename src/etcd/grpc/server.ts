@@ -1,18 +1,19 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+
 import type { Clock } from '../../base/clock.ts';
 import { sleep } from '../../base/wait.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { copyIfPooled } from '../../wire/bytes/unpooled.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
-import { EtcdError, etcdError, NotAppliedError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
+import { EtcdError, etcdError, GRPC, NotAppliedError, toEtcdError } from '../contract/etcd-errors.ts';
 import { firstMetadataValue } from '../contract/metadata.ts';
-import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
+import type { EncodedParts, EtcdMethod, MessageFormat } from '../methods/method.ts';
 import { encodeIncrementally } from '../protobuf/large-message.ts';
 import { lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
-import { copyIfPooled } from '../../wire/bytes/unpooled.ts';
-import { readUnaryMessage, readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { LENGTH_PREFIX_BYTES, readMessages, readUnaryMessage, writeLengthPrefix } from './framing.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 

@@ -16,8 +16,9 @@
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { FRAME_HEADER_BYTES, replaceAuthority } from './replace-authority.ts';
+
 import { withoutPool } from '../../wire/bytes/unpooled.ts';
+import { FRAME_HEADER_BYTES, replaceAuthority } from './replace-authority.ts';
 
 /**
  * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the

@@ -3,6 +3,7 @@
  * connection, client identity and client address.
  */
 import type { Socket } from 'node:net';
+
 import type { ConnectionOpener } from '../../api/connection.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import { NodeLink } from './node-link.ts';

@@ -3,16 +3,17 @@
  * they do not block the event loop, and tells the node how much memory the client's calls hold.
  */
 import type { Writable } from 'node:stream';
-import type { ConnectionOpener, ApiResponse } from '../../api/connection.ts';
+
+import type { ApiResponse, ConnectionOpener } from '../../api/connection.ts';
 import {
   asQuorateError,
   CONNECTION_CLOSED_ERROR,
-  requestIdsOf,
   LocalClient,
+  requestIdsOf,
 } from '../../api/local-client.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { EncodedPart } from '../protobuf/streamed.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
 export const PENDING_MESSAGE_OVERHEAD_BYTES = 2 * 1024;

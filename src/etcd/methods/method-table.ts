@@ -4,12 +4,12 @@ import * as cluster from '../calls/cluster.ts';
 import * as election from '../calls/election.ts';
 import { checkHealth } from '../calls/health.ts';
 import * as kv from '../calls/kv/put-delete-compact.ts';
-import * as leases from '../calls/leases.ts';
-import * as lock from '../calls/lock.ts';
-import * as maintenance from '../calls/maintenance.ts';
 import { readRange } from '../calls/kv/range.ts';
 import { streamRange } from '../calls/kv/range-stream.ts';
 import { txn } from '../calls/kv/txn.ts';
+import * as leases from '../calls/leases.ts';
+import * as lock from '../calls/lock.ts';
+import * as maintenance from '../calls/maintenance.ts';
 import { watch } from '../calls/watch.ts';
 import * as access from '../schema/auth.ts';
 import * as members from '../schema/cluster.ts';
@@ -17,7 +17,7 @@ import * as schema from '../schema/kv.ts';
 import * as lease from '../schema/lease.ts';
 import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { type EtcdMethod, streamingMethod, unaryMethod, mutatingMethod } from './method.ts';
+import { type EtcdMethod, mutatingMethod, streamingMethod, unaryMethod } from './method.ts';
 
 /** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
 type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdMethod];

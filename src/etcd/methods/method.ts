@@ -5,7 +5,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { StreamFailure } from '../calls/stream-failure.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { isSmallMessage } from '../protobuf/large-message.ts';
-import type { PartialMessage, MessageType } from '../protobuf/message.ts';
+import type { MessageType, PartialMessage } from '../protobuf/message.ts';
 import type { EncodedPart, ResponseDraft } from '../protobuf/streamed.ts';
 
 /** An encoded response, in one or more parts. */

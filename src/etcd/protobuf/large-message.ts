@@ -2,7 +2,9 @@
  * Encodes a large message in steps, so that the event loop can run other work in between. etcd returns a range of any
  * size in one message, and encoding 300,000 records takes longer than an election timeout.
  */
-import { asList, MessageType, valueToEncode, type NamedField, type PartialMessage } from './message.ts';
+
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { asList, MessageType, type NamedField, type PartialMessage, valueToEncode } from './message.ts';
 import {
   type EncodedPart,
   lengthPrefix,
@@ -11,7 +13,6 @@ import {
   StreamedItems,
 } from './streamed.ts';
 import { newWriter } from './wire.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** Awaited before each encoding step, so that other work can run first. */
 type YieldToEventLoop = () => Promise<void>;

@@ -5,19 +5,20 @@
  *   const KeyValue = message({ key: field(1, bytes), version: field(4, int64) });
  *   type KeyValue = MessageOf<typeof KeyValue>;    // { key: Uint8Array; version: number }
  */
-import type { Json, DecodeLimits, FieldCodec } from './types.ts';
+
+import { MAX_TXN_ITEMS } from '../../wire/operations/txn-decode-budget.ts';
+import { isError } from '../../wire/thrown.ts';
+import type { DecodeLimits, FieldCodec, Json } from './types.ts';
 import {
   MAX_DEPTH,
   MAX_FIELDS,
   MalformedMessage,
+  newReader,
   newWriter,
   type ProtobufReader,
-  newReader,
-  TooManyFields,
   type ProtobufWriter,
+  TooManyFields,
 } from './wire.ts';
-import { MAX_TXN_ITEMS } from '../../wire/operations/txn-decode-budget.ts';
-import { isError } from '../../wire/thrown.ts';
 
 /** A message of type `T` as input for encoding: every field is optional, at any depth. */
 export type PartialMessage<T> = T extends Uint8Array | string | number | bigint | boolean

@@ -2,8 +2,9 @@
  * Parts of a response that are not kept in memory. etcd returns a range of any size in one message, so such a part is
  * read while it is sent. Protocol Buffers puts the length before a message, so there the part is read twice.
  */
-import type { PartialMessage } from './message.ts';
+
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import type { PartialMessage } from './message.ts';
 
 /** The values of a field, read in pages. Each call of `pages` must yield the same values. */
 export class StreamedItems<Item> {

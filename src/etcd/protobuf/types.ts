@@ -2,7 +2,7 @@
  * The field types, each with its binary and its JSON encoding (https://protobuf.dev/programming-guides/json). In JSON,
  * 64-bit integers are strings, bytes are base64, and enum values are names.
  */
-import { MalformedMessage, type ProtobufReader, type WireType, type ProtobufWriter } from './wire.ts';
+import { MalformedMessage, type ProtobufReader, type ProtobufWriter, type WireType } from './wire.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 

@@ -1,5 +1,5 @@
 /** Messages of the services `etcdserverpb.Auth` and `grpc.health.v1.Health`. */
-import { field, optional, message, type MessageOf, repeated } from '../protobuf/message.ts';
+import { field, type MessageOf, message, optional, repeated } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, int64, string } from '../protobuf/types.ts';
 import { ResponseHeader } from './kv.ts';
 

@@ -1,5 +1,5 @@
 /** Messages of the services `etcdserverpb.Cluster` and `etcdserverpb.Maintenance`. */
-import { field, repeated, optional, message, type MessageOf } from '../protobuf/message.ts';
+import { field, type MessageOf, message, optional, repeated } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, int64, string, uint32, uint64 } from '../protobuf/types.ts';
 import { ResponseHeader } from './kv.ts';
 

@@ -3,12 +3,12 @@
  */
 import {
   field,
-  repeated,
-  optional,
-  message,
   type MessageOf,
   type MessageType,
+  message,
+  optional,
   recursiveMessage,
+  repeated,
 } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, id64, int64, uint64 } from '../protobuf/types.ts';
 import { MAX_TXN_FIELDS } from '../protobuf/wire.ts';

@@ -1,5 +1,5 @@
 /** Messages of the service `etcdserverpb.Lease`. TTLs are in seconds. */
-import { field, repeated, optional, message } from '../protobuf/message.ts';
+import { field, message, optional, repeated } from '../protobuf/message.ts';
 import { bool, bytes, id64, int64, string } from '../protobuf/types.ts';
 import { ResponseHeader } from './kv.ts';
 

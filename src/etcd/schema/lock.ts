@@ -1,5 +1,5 @@
 /** Messages of the services `v3lockpb.Lock` and `v3electionpb.Election`. */
-import { field, optional, message } from '../protobuf/message.ts';
+import { field, message, optional } from '../protobuf/message.ts';
 import { bytes, id64, int64 } from '../protobuf/types.ts';
 import { KeyValue, ResponseHeader } from './kv.ts';
 

@@ -1,5 +1,5 @@
 /** Messages of the service `etcdserverpb.Watch`. */
-import { field, repeated, optional, message, type MessageOf } from '../protobuf/message.ts';
+import { field, type MessageOf, message, optional, repeated } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, id64, int64, string } from '../protobuf/types.ts';
 import { Event, ResponseHeader } from './kv.ts';
 

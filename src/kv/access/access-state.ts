@@ -2,7 +2,7 @@
 import { type Principal, type SenderIdentity, userNameOf } from '../contract/principal.ts';
 import { type CredentialId, isRevoked, isRootCertificate } from './credentials.ts';
 import { GrantedPermissions, noPermissions, type Permissions } from './permissions.ts';
-import { type AccessRules, hasAllPermissions, needsLogin, NO_RULES } from './rules.ts';
+import { type AccessRules, hasAllPermissions, NO_RULES, needsLogin } from './rules.ts';
 
 /** The revision of rules that no client has changed, as in etcd. */
 export const FIRST_ACCESS_REVISION = 1;

@@ -1,16 +1,17 @@
 /** Holds the current version of the rules, and executes `accessChange`. */
-import type { HandlerResult, OperationOf } from '../../ops/index.ts';
+
 import { invariant } from '../../base/assert.ts';
+import type { HandlerResult, OperationOf } from '../../ops/index.ts';
 import type { TableRows } from '../contract/state-row.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashAccess } from '../digest/state-hash.ts';
 import { AccessState } from './access-state.ts';
 import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
-import { applyChanges } from './rules-draft.ts';
-import { NO_RULES } from './rules.ts';
 import { paginateRules } from './difference.ts';
-import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import { NO_RULES } from './rules.ts';
+import { applyChanges } from './rules-draft.ts';
 
 /**
  * The size of the encoded rules: about 4,000 users who each have a password, a token and a role of their own.

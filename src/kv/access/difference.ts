@@ -1,6 +1,6 @@
 /** Computes the changes that lead from one version of the rules to another. */
 import type { AccessChange } from './changes.ts';
-import { type AccessRules, NO_RULES, type Role, ROOT, type User } from './rules.ts';
+import { type AccessRules, NO_RULES, ROOT, type Role, type User } from './rules.ts';
 
 /** Returns changes, in an order that `applyChanges` accepts. Revocations of certificates and `usesTls` are never undone. */
 export function diffRules(from: AccessRules, to: AccessRules): readonly AccessChange[] {

@@ -1,6 +1,7 @@
 /** A set of keys, stored as sorted ranges that are neither overlapping nor adjacent. */
-import type { TextRange } from '../tables/key-text.ts';
+
 import { partitionPoint } from '../../base/binary-search.ts';
+import type { TextRange } from '../tables/key-text.ts';
 
 export class KeyRangeSet {
   readonly #ranges: readonly TextRange[];

@@ -9,12 +9,13 @@
  *   put of a lock waiter's key        write on all keys with the given prefix, because the server appends a suffix
  *   write with a fencing token        also read on the keys of the lock
  */
-import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
-import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
-import { touchedRangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
+
 import { OPS } from '../../ops/index.ts';
 import { isMetadata, QUERY_SPECS } from '../../ops/queries.ts';
 import type { Permission } from '../../ops/spec.ts';
+import { type TouchedKeys, touchedKeysOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
+import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 
 export type AccessPermission =
   | { readonly permission: 'read' | 'write'; readonly keys: TextRange }

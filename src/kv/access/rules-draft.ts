@@ -6,16 +6,16 @@ import { invariant, unreachable } from '../../base/assert.ts';
 import type { AccessChange, ChangeRejection, ChangeRejectionReason } from './changes.ts';
 import { tokenIdOf } from './credentials.ts';
 import { diffRules } from './difference.ts';
+import { RoleGrants } from './role-grants.ts';
 import {
   type AccessRules,
   type AccessToken,
+  grantTargetOf,
   hasAllPermissions,
   NO_RULES,
   ROOT,
-  grantTargetOf,
   type User,
 } from './rules.ts';
-import { RoleGrants } from './role-grants.ts';
 import { SortedMap, SortedSet } from './sorted-map.ts';
 
 /**

@@ -3,16 +3,16 @@
  */
 import type { Failure } from '../../ops/failures.ts';
 import type { ReadTxn, TxnResponse } from '../../ops/index.ts';
-import type { Read, ReadResult } from '../../ops/reads.ts';
 import type { MetadataQuery, MetadataResult } from '../../ops/queries.ts';
+import type { Read, ReadResult } from '../../ops/reads.ts';
 
 export type * from '../../ops/failures.ts';
 export type * from '../../ops/index.ts';
+export type * from '../../ops/queries.ts';
+export type * from '../../ops/query-spec.ts';
 export type * from '../../ops/reads.ts';
 export type * from '../../ops/records.ts';
 export type { Txn } from '../../ops/txn.ts';
-export type * from '../../ops/queries.ts';
-export type * from '../../ops/query-spec.ts';
 
 export type Query = Read | ReadTxn;
 /** Every query that a node serves. */

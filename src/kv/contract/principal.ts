@@ -1,6 +1,6 @@
 import type { Principal } from '../../ops/failures.ts';
 
-export type { Principal, ClientPrincipal } from '../../ops/failures.ts';
+export type { ClientPrincipal, Principal } from '../../ops/failures.ts';
 
 /** The principal of a request, and the credential that proves it (access/credentials.ts). */
 export interface SenderIdentity {

@@ -1,5 +1,5 @@
-import type { SenderIdentity } from './principal.ts';
 import type { Operation } from './operation-and-query-types.ts';
+import type { SenderIdentity } from './principal.ts';
 
 /** A committed request from the log. */
 export interface CommittedRequest extends SenderIdentity {

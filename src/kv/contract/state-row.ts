@@ -3,14 +3,14 @@
  * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
 import type { KeyLifetime } from '../../ops/records.ts';
-import type { Principal } from './principal.ts';
 import type {
   Bytes,
-  KvRecord,
   FencedPrefixWithCreator,
+  KvRecord,
   OperationResponse,
   Revision,
 } from './operation-and-query-types.ts';
+import type { Principal } from './principal.ts';
 
 export type StateRow = ScalarsRow | TableRows[keyof TableRows];
 

@@ -4,17 +4,17 @@
  * here must increase `STATE_DIGEST_FORMAT`.
  */
 import { isMapped } from '../../base/mapped-bytes.ts';
-import type { Principal } from '../contract/principal.ts';
-import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
-import type { CanonicalEncoder } from './canonical-encoder.ts';
+import type { Principal } from '../contract/principal.ts';
 import type {
   ClusterOrigin,
   ImportProgress,
-  TableRows,
   LeaseFields,
   SessionScalars,
+  TableRows,
 } from '../contract/state-row.ts';
+import type { CanonicalEncoder } from './canonical-encoder.ts';
+import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their

@@ -2,14 +2,15 @@
  * Tracks how far the log is applied: the current entry, the current operation within it, and the store's revision. The
  * subclass `KvState` adds the tables that hold the data.
  */
-import type { Permissions } from '../access/permissions.ts';
+
 import { invariant } from '../../base/assert.ts';
-import type { Principal } from '../contract/principal.ts';
+import type { Permissions } from '../access/permissions.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
+import type { Principal } from '../contract/principal.ts';
 import type { CommittedRequest } from '../contract/request.ts';
 import type { ClusterOrigin, ScalarsRow } from '../contract/state-row.ts';
-import type { ValueReadMode } from '../rows/value-blocks.ts';
 import { WorkMeter } from '../cost/meter.ts';
+import type { ValueReadMode } from '../rows/value-blocks.ts';
 
 /** The revision of an empty store. Its first write makes revision 2. */
 export const EMPTY_STORE_REVISION: Revision = 1;

@@ -1,4 +1,4 @@
-import { type WorkMeter, WorkCounters } from '../cost/meter.ts';
+import { WorkCounters, type WorkMeter } from '../cost/meter.ts';
 
 /**
  * Either a finished result, or a generator that computes the result in short steps. A generator does no

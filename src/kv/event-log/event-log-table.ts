@@ -1,12 +1,13 @@
 /** Holds the records of backups, drills and failovers, and executes `eventLogWrite`. */
-import type { HandlerResult, OperationOf } from '../../ops/index.ts';
-import { EVENT_LOG_KINDS, type EventLogKind } from '../../ops/event-log.ts';
+
 import { invariant } from '../../base/assert.ts';
+import { EVENT_LOG_KINDS, type EventLogKind } from '../../ops/event-log.ts';
+import type { HandlerResult, OperationOf } from '../../ops/index.ts';
 import type { TableRows } from '../contract/state-row.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashEventLogRecord } from '../digest/state-hash.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /** How many records of each kind are kept. The limits must be the same on every node. */
 export const MAX_EVENT_LOG_RECORDS: Readonly<Record<EventLogKind, number>> = {

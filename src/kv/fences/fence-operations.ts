@@ -1,21 +1,22 @@
 /** Checks the fencing tokens of writes, and executes the operations and queries on fenced prefixes. */
-import { declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+
 import type { FenceName, OperationHandlers } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
-import type { FenceTable } from './fence-table.ts';
-import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
+import { declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type {
   Fence,
+  FencedPrefixWithCreator,
   MetadataQuery,
   MetadataResult,
-  FencedPrefixWithCreator,
   Revision,
   StepFailure,
   WriteOperation,
 } from '../contract/operation-and-query-types.ts';
+import type { PageLimits, QueryContext } from '../contract/request.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { RecordTable } from '../records/record-table.ts';
-import type { PageLimits, QueryContext } from '../contract/request.ts';
+import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
+import type { FenceTable } from './fence-table.ts';
 
 /** The part of the state that fences use. */
 type FenceState = StateWithTables<{ readonly fences: FenceTable; readonly records: RecordTable }>;

@@ -1,14 +1,15 @@
 /** The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated. */
-import type { Principal } from '../contract/principal.ts';
-import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
-import { keyToLatin1, rangeEndsWithinPrefix, latin1ToBytes, type TextRange } from '../tables/key-text.ts';
-import type { Hash128 } from '../digest/murmur128.ts';
+
+import { partitionPoint } from '../../base/binary-search.ts';
 import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-query-types.ts';
-import { SetDigest } from '../digest/set-digest.ts';
-import { FenceHasher } from '../digest/state-hash.ts';
+import type { Principal } from '../contract/principal.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
-import { partitionPoint } from '../../base/binary-search.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
+import { SetDigest } from '../digest/set-digest.ts';
+import { FenceHasher } from '../digest/state-hash.ts';
+import { keyToLatin1, latin1ToBytes, rangeEndsWithinPrefix, type TextRange } from '../tables/key-text.ts';
+import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
 
 /** Maximum number of fenced prefixes. It must be the same on every node, because it affects responses. */
 export const MAX_FENCES = 1_024;

@@ -13,38 +13,38 @@
  * refers to an event that was already freed.
  */
 import { invariant } from '../../base/assert.ts';
-import {
-  distanceToEarlierEvent,
-  DIGEST_OFFSET,
-  emptyPage,
-  EVENT_BYTES,
-  RETAINED_BYTES_OFFSET,
-  RETAINS_VALUE_OFFSET,
-  SKIP_POINTER_OFFSET,
-  hasNoPreviousRecord,
-  emptyPreviousRecords,
-  type EventPage,
-  PAGE_BITS,
-  EVENTS_PER_PAGE,
-  PREVIOUS_OFFSET,
-  REVISION_OFFSET,
-  toMappedPage,
-} from './event-page.ts';
-import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
+import { SetDigest } from '../digest/set-digest.ts';
 import {
   MOD_REVISION_OFFSET,
   moveValue,
+  ROW_BYTES,
   readRecord,
   readValue,
-  ROW_BYTES,
   VALUE_LENGTH_OFFSET,
 } from '../rows/record-layout.ts';
 import type { RecordRows, RowNumber } from '../rows/record-rows.ts';
-import { SetDigest } from '../digest/set-digest.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 import type { ValueOwnerTable } from '../rows/value-defragmenter.ts';
-import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import {
+  DIGEST_OFFSET,
+  distanceToEarlierEvent,
+  EVENT_BYTES,
+  EVENTS_PER_PAGE,
+  type EventPage,
+  emptyPage,
+  emptyPreviousRecords,
+  hasNoPreviousRecord,
+  PAGE_BITS,
+  PREVIOUS_OFFSET,
+  RETAINED_BYTES_OFFSET,
+  RETAINS_VALUE_OFFSET,
+  REVISION_OFFSET,
+  SKIP_POINTER_OFFSET,
+  toMappedPage,
+} from './event-page.ts';
 
 export type EventNumber = number;
 

@@ -15,15 +15,15 @@
  * The compact revision may be the current revision plus one. Then only the current state can be read.
  */
 import { invariant } from '../../base/assert.ts';
-import { type HistoryEventListener, type EventNumber, EventRing } from './event-ring.ts';
-import { KeyHashTable } from '../tables/key-hash-table.ts';
-import { inRange, keyAfter, type TextRange } from '../tables/key-text.ts';
-import type { Hash128 } from '../digest/murmur128.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
-import { OrderedKeys } from '../tables/ordered-keys.ts';
+import type { WorkMeter } from '../cost/meter.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import type { ValueBlocks } from '../rows/value-blocks.ts';
-import type { WorkMeter } from '../cost/meter.ts';
+import { KeyHashTable } from '../tables/key-hash-table.ts';
+import { inRange, keyAfter, type TextRange } from '../tables/key-text.ts';
+import { OrderedKeys } from '../tables/ordered-keys.ts';
+import { type EventNumber, EventRing, type HistoryEventListener } from './event-ring.ts';
 
 /** A point in history to which a failed transaction can be rolled back. */
 export interface Savepoint {

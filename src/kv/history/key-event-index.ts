@@ -12,7 +12,7 @@
  * The index takes 8 bytes per event and is built in one pass.
  */
 import { invariant } from '../../base/assert.ts';
-import type { HistoryEventListener, EventNumber, EventRing } from './event-ring.ts';
+import type { EventNumber, EventRing, HistoryEventListener } from './event-ring.ts';
 
 /** Number of events that one step of `buildInSteps` handles. Each event takes about 0.02 µs. */
 const EVENTS_PER_STEP = 4_096;

@@ -1,16 +1,13 @@
 /** Executes the operations and queries of leases. */
 import type {
   HandlerResult,
+  LeaseName,
   OperationHandlers,
   OperationOf,
-  LeaseName,
   ResponseOf,
 } from '../../ops/index.ts';
-import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
-import type { LeaseLimit } from './lease-limit.ts';
-import { hasPermissionToAllKeys, type LeaseClient, canViewLease, canUseLease } from './lease-permissions.ts';
-import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 import type {
   Failure,
   FailureResponse,
@@ -18,11 +15,14 @@ import type {
   MetadataQuery,
   MetadataResult,
 } from '../contract/operation-and-query-types.ts';
-import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { QueryContext } from '../contract/request.ts';
+import type { StateWithTables } from '../entry/apply-progress.ts';
 import { deleteExpiredKeys } from '../queues/ended-keys.ts';
 import type { QueueTables } from '../queues/stored-queue.ts';
-import { failureResponse } from '../contract/failure-response.ts';
+import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
+import type { LeaseLimit } from './lease-limit.ts';
+import { canUseLease, canViewLease, hasPermissionToAllKeys, type LeaseClient } from './lease-permissions.ts';
+import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
 
 /** The part of the state that operations on leases use. */
 type LeaseTableState = StateWithTables<LeaseTables & QueueTables & { readonly leaseLimit: LeaseLimit }>;

@@ -3,20 +3,20 @@
  * each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part of the state's hash.
  */
 import { invariant } from '../../base/assert.ts';
-import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
-import type { Principal } from '../contract/principal.ts';
-import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
-import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../../base/id-map.ts';
-import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
 import { keyWeight, NO_LEASE } from '../../ops/records.ts';
+import type { Principal } from '../contract/principal.ts';
+import type { LeaseFields, TableRows } from '../contract/state-row.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { LeaseHasher } from '../digest/state-hash.ts';
-import type { TableRows, LeaseFields } from '../contract/state-row.ts';
-import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
+import { DeadlineHeap } from '../tables/deadline-heap.ts';
+import { OrderedIds } from '../tables/ordered-ids.ts';
+import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
+import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
 
 /** Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this name. */
 export const UNKNOWN_LEASE_OWNER: Principal = 'node';

@@ -1,12 +1,13 @@
 /** Estimates the work of an operation before it enters the log (`StateMachine.estimateKeyCount`). */
+
+import { sumBy } from '../../base/sum.ts';
 import { isWrite, type Operation, type TxnStep } from '../../ops/index.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import { type KeyRange, keyWeight } from '../../ops/records.ts';
-import { touchedRangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { touchedKeysOf, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import { TXN_PAGE_LIMITS } from './txn.ts';
-import { sumBy } from '../../base/sum.ts';
 
 /** Ranges are no longer counted after this much work. An operation that needs more has many large ranges. */
 const MAX_ESTIMATE_US = 100;

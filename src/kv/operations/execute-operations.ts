@@ -1,27 +1,25 @@
 /** Executes operations on the state and returns their responses. */
+
+import { unreachable } from '../../base/assert.ts';
+import { withRemainingMs } from '../../ops/expiry.ts';
 import {
   type HandlerResult,
-  type OperationHandlers,
   isWrite,
+  OPS,
+  type OperationHandlers,
   type OperationOf,
   type OpName,
-  OPS,
   type ResponseOf,
 } from '../../ops/index.ts';
-import { executeAccessChange } from '../access/access-table.ts';
-import { requiredPermissions } from '../access/required-permissions.ts';
-import { denialErrorCode } from '../access/permissions.ts';
-import { unreachable } from '../../base/assert.ts';
-import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
-import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
-import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
-import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
-import { withRemainingMs } from '../../ops/expiry.ts';
 import { expiryWeight } from '../../ops/queues.ts';
 import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
-import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
-import { executeEventLogWrite } from '../event-log/event-log-table.ts';
+import { responseBytes } from '../../ops/response-size.ts';
+import { touchedKeysOf } from '../../ops/touched-keys.ts';
+import { executeAccessChange } from '../access/access-table.ts';
 import { executeLoginRenew } from '../access/login-table.ts';
+import { denialErrorCode } from '../access/permissions.ts';
+import { requiredPermissions } from '../access/required-permissions.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 import type {
   Bytes,
   CompactOperation,
@@ -32,14 +30,23 @@ import type {
   KeyRange,
   KvRecord,
   Operation,
-  PutOperation,
   OperationResponse,
+  PutOperation,
   WriteOperation,
   WriteResponse,
 } from '../contract/operation-and-query-types.ts';
-import type { RowNumber } from '../rows/record-rows.ts';
-import type { RecordTable } from '../records/record-table.ts';
 import type { CommittedRequest } from '../contract/request.ts';
+import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
+import { executeEventLogWrite } from '../event-log/event-log-table.ts';
+import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
+import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
+import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
+import { deleteExpiredKeys } from '../queues/ended-keys.ts';
+import { formatCounter, isInt64, parseCounter } from '../records/counter.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { RowNumber } from '../rows/record-rows.ts';
 import {
   admitToSession,
   applyAcknowledgement,
@@ -47,16 +54,10 @@ import {
   SESSION_HANDLERS,
 } from '../sessions/session-operations.ts';
 import type { KvState } from '../state/state.ts';
+import { keyToLatin1, latin1ToBytes, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import { QUEUE_HANDLERS } from './queue-operations.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
-import type { Resumable } from '../entry/partially-applied-entry.ts';
-import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
-import { ResponseBudget } from '../cost/response-budget.ts';
-import { responseBytes } from '../../ops/response-size.ts';
-import { touchedKeysOf } from '../../ops/touched-keys.ts';
-import { deleteExpiredKeys } from '../queues/ended-keys.ts';
-import { QUEUE_HANDLERS } from './queue-operations.ts';
-import { failureResponse } from '../contract/failure-response.ts';
 
 /**
  * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be

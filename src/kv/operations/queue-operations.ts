@@ -1,4 +1,6 @@
 /** Executes the operations of queues (ops/queues.ts). */
+
+import { withRemainingMs } from '../../ops/expiry.ts';
 import type { FailureResponse } from '../../ops/failures.ts';
 import type { OperationHandlers, OperationOf, QueueName, ResponseOf } from '../../ops/index.ts';
 import {
@@ -6,21 +8,20 @@ import {
   parseStoredJobId,
   parseWorkerState,
   storedJobId,
-  workerIdOf,
   type WorkerState,
+  workerIdOf,
 } from '../../ops/queue-records.ts';
 import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
 import type { JobCompletion } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
+import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
 import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
-import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
-import { withRemainingMs } from '../../ops/expiry.ts';
 
 type Take = OperationOf<'queueTake'>;
 type TakeResponse = ResponseOf<'queueTake'>;

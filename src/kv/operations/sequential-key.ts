@@ -1,6 +1,6 @@
-import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { Condition, WriteOperation } from '../contract/operation-and-query-types.ts';
 import type { KvState } from '../state/state.ts';
+import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 
 /**
  * Number of digits of the revision that is appended to a sequential key (a waiter's key in a lock's queue). The highest

@@ -3,14 +3,11 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { hasDynamicKeys, declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+
+import { InvariantError } from '../../base/assert.ts';
 import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
-import { runRead } from '../records/reads.ts';
-import { InvariantError } from '../../base/assert.ts';
-import { evaluateCompare } from '../records/compare.ts';
-import { keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
-import { OrderedKeys } from '../tables/ordered-keys.ts';
+import { declaredKeyAccessesOf, hasDynamicKeys, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type {
   Failure,
   FailureResponse,
@@ -24,15 +21,19 @@ import type {
   WriteOperation,
   WriteResponse,
 } from '../contract/operation-and-query-types.ts';
-import type { ReadView } from '../records/historical-reads.ts';
-import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { KvState } from '../state/state.ts';
-import { withSequentialSuffix } from './sequential-key.ts';
-import type { Resumable } from '../entry/partially-applied-entry.ts';
 import { COST_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { KeyHistory } from '../history/history.ts';
+import { evaluateCompare } from '../records/compare.ts';
+import type { ReadView } from '../records/historical-reads.ts';
+import { runRead } from '../records/reads.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { KvState } from '../state/state.ts';
+import { keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import { OrderedKeys } from '../tables/ordered-keys.ts';
+import { withSequentialSuffix } from './sequential-key.ts';
 
 /**
  * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's

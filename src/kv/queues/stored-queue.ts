@@ -10,8 +10,8 @@ import {
   parseStoredJobId,
   parseWorkerState,
   type QueueDirectory,
-  workerIdOf,
   type WorkerState,
+  workerIdOf,
 } from '../../ops/queue-records.ts';
 import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
 import { type Bytes, type KeyLifetime, NO_LEASE } from '../../ops/records.ts';

@@ -11,12 +11,13 @@
  *   7       put a = 2      a = 1                        event 8
  *   8       put a = 3      a = 2                        the current record of a
  */
+
+import type { KvRecord, Revision } from '../contract/operation-and-query-types.ts';
+import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory } from '../history/history.ts';
 import { latin1ToBytes } from '../tables/key-text.ts';
-import type { KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
-import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 
 /** The position of a change in this node's history. Positions differ between nodes, so never send or replicate one. */
 export type ChangePosition = EventNumber;

@@ -1,7 +1,7 @@
 /** Evaluates the comparisons of a transaction against the current state. */
 import { unreachable } from '../../base/assert.ts';
-import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import type { Compare, KeyRange, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
+import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import type { RecordTable } from './record-table.ts';
 
 type FieldOperand = Exclude<Operand, { type: 'count' }>;

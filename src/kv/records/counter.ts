@@ -1,8 +1,9 @@
 /**
  * Counters are signed 64-bit integers. They are stored as decimal text, so that a plain `get` shows a readable number.
  */
-import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
+
 import type { Bytes } from '../contract/operation-and-query-types.ts';
+import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;

@@ -3,8 +3,24 @@
  * current state. A historical scan merges the current keys with the deleted keys.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
+import type {
+  Bytes,
+  Failure,
+  HistoricalQuery,
+  HistoricalResult,
+  KvRecord,
+  Revision,
+  RevisionFilter,
+  ScanQuery,
+} from '../contract/operation-and-query-types.ts';
+import type { PageLimits } from '../contract/request.ts';
+import type { StateLimits } from '../cost/limits.ts';
+import type { WorkMeter } from '../cost/meter.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory } from '../history/history.ts';
+import type { ValueReadMode } from '../rows/value-blocks.ts';
 import {
   inRange,
   keyAfter,
@@ -13,23 +29,7 @@ import {
   type TextRange,
   toLatin1Range,
 } from '../tables/key-text.ts';
-import type {
-  Bytes,
-  Failure,
-  KvRecord,
-  HistoricalQuery,
-  HistoricalResult,
-  Revision,
-  RevisionFilter,
-  ScanQuery,
-} from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
-import type { PageLimits } from '../contract/request.ts';
-import type { Resumable } from '../entry/partially-applied-entry.ts';
-import type { ValueReadMode } from '../rows/value-blocks.ts';
-import type { StateLimits } from '../cost/limits.ts';
-import type { WorkMeter } from '../cost/meter.ts';
-import { ResponseBudget } from '../cost/response-budget.ts';
 
 /**
  * A scan at a past revision examines at most `KEYS_EXAMINED_PER_RECORD * maxPageRecords` keys per page. It must examine

@@ -2,9 +2,9 @@
  * Handles gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
  * a past revision can take longer, so it runs in small steps.
  */
-import { withRemainingMs } from '../../ops/expiry.ts';
+
 import { invariant } from '../../base/assert.ts';
-import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
+import { withRemainingMs } from '../../ops/expiry.ts';
 import type {
   Bytes,
   KvRecord,
@@ -14,10 +14,11 @@ import type {
   ScanResult,
   TxnResponse,
 } from '../contract/operation-and-query-types.ts';
-import { runHistoricalQuery, type ReadView } from './historical-reads.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { Resumable } from '../entry/partially-applied-entry.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
+import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
+import { type ReadView, runHistoricalQuery } from './historical-reads.ts';
 
 /** Handles a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
 export function runRead(

@@ -4,23 +4,23 @@
  * past revisions and to roll back transactions.
  */
 import { invariant } from '../../base/assert.ts';
+import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
+import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
+import type { WorkMeter } from '../cost/meter.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
+import { SetDigest } from '../digest/set-digest.ts';
+import { RecordHasher } from '../digest/state-hash.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory, Savepoint } from '../history/history.ts';
+import { withDeadline } from '../rows/record-layout.ts';
+import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
+import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
+import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { ALL_KEYS, keyToLatin1, type TextRange } from '../tables/key-text.ts';
-import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
-import type { Hash128 } from '../digest/murmur128.ts';
-import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
-import { withDeadline } from '../rows/record-layout.ts';
-import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
-import { SetDigest } from '../digest/set-digest.ts';
-import { RecordHasher } from '../digest/state-hash.ts';
-import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
-import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
 import { KeyOrder } from './key-order.ts';
-import type { WorkMeter } from '../cost/meter.ts';
 
 /** Stands for "no history event". Real events are numbered from 1. */
 const NO_EVENT: EventNumber = 0;

@@ -14,8 +14,8 @@
  * value's offset within that block, and the block's number is stored in a separate array.
  */
 import { NO_LEASE } from '../../ops/records.ts';
-import { type Hash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord } from '../contract/operation-and-query-types.ts';
+import { type Hash128, writeHash128 } from '../digest/murmur128.ts';
 import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts';
 
 export const ROW_BYTES = 64;

@@ -11,20 +11,20 @@
  * takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */
 import { invariant } from '../../base/assert.ts';
-import { type Hash128, readHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
+import { type Hash128, readHash128 } from '../digest/murmur128.ts';
 import {
-  copyRow,
   CREATE_REVISION_OFFSET,
+  copyRow,
   HASH_OFFSET,
   LAST_EVENT_OFFSET,
   moveValue,
+  ROW_BYTES,
   readDeadline,
   readLease,
   readRecord,
   readValue,
   readVersion,
-  ROW_BYTES,
   VALUE_LENGTH_OFFSET,
   VALUE_START_OFFSET,
   writeRecord,

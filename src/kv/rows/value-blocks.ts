@@ -17,9 +17,9 @@
  */
 import { invariant } from '../../base/assert.ts';
 import { mappedBytes } from '../../base/mapped-bytes.ts';
-import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 
 export type BlockNumber = number;
 

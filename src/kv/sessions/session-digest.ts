@@ -5,9 +5,10 @@
  *   item added or changed   mark it as pending; hash it when the digest is read, or when too many items are pending
  *   item removed            subtract its hash from the digest, if it was ever hashed
  */
-import type { Hash128 } from '../digest/murmur128.ts';
+
 import type { OperationResponse } from '../contract/operation-and-query-types.ts';
 import { CanonicalEncoder } from '../digest/canonical-encoder.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
 

@@ -1,19 +1,19 @@
 /** Executes the operations and queries of sessions, and makes requests in a session take effect once. */
 import type { HandlerResult, OperationHandlers, SessionName } from '../../ops/index.ts';
-import { isSameOwner } from '../contract/principal.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 import type {
+  MetadataQuery,
+  MetadataResult,
   Operation,
   OperationResponse,
   SessionFailure,
   SessionInfo,
   SessionOperation,
-  MetadataQuery,
-  MetadataResult,
 } from '../contract/operation-and-query-types.ts';
+import { isSameOwner } from '../contract/principal.ts';
+import type { CommittedRequest, QueryContext } from '../contract/request.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import type { QueryContext, CommittedRequest } from '../contract/request.ts';
-import { type StoredSession, MAX_SESSION_TTL_MS, type SessionTable } from './session-table.ts';
-import { failureResponse } from '../contract/failure-response.ts';
+import { MAX_SESSION_TTL_MS, type SessionTable, type StoredSession } from './session-table.ts';
 
 /** The part of the state that sessions use. */
 type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;

@@ -12,22 +12,23 @@
  * are cumulative, so the client needs that response before it can free any other. The other half is shared: a principal
  * may use as much of it as then remains free.
  */
-import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
-import type { Principal } from '../contract/principal.ts';
-import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
-import { DeadlineHeap } from '../tables/deadline-heap.ts';
-import { copyResponse } from '../../ops/copy-response.ts';
-import { IdleMapLimiter } from '../../base/idle-map-limiter.ts';
+
 import { IdMap } from '../../base/id-map.ts';
-import type { OperationResponse } from '../contract/operation-and-query-types.ts';
-import { OrderedIds } from '../tables/ordered-ids.ts';
+import { IdleMapLimiter } from '../../base/idle-map-limiter.ts';
 import { SequenceMap } from '../../base/sequence-map.ts';
-import { type HashedResponse, SessionDigest, type HashedSession } from './session-digest.ts';
-import type { SetDigest } from '../digest/set-digest.ts';
-import type { TableRows, SessionScalars } from '../contract/state-row.ts';
+import { copyResponse } from '../../ops/copy-response.ts';
+import { responseBytes } from '../../ops/response-size.ts';
+import type { OperationResponse } from '../contract/operation-and-query-types.ts';
+import type { Principal } from '../contract/principal.ts';
+import type { SessionScalars, TableRows } from '../contract/state-row.ts';
 import type { StateLimits } from '../cost/limits.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
-import { responseBytes } from '../../ops/response-size.ts';
+import type { SetDigest } from '../digest/set-digest.ts';
+import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
+import { DeadlineHeap } from '../tables/deadline-heap.ts';
+import { OrderedIds } from '../tables/ordered-ids.ts';
+import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
+import { type HashedResponse, type HashedSession, SessionDigest } from './session-digest.ts';
 
 /**
  * Upper limit for a session's TTL, in milliseconds; ten times what the SDK uses. It is long enough for a

@@ -4,12 +4,12 @@
  * version is kept for the view.
  */
 import { invariant } from '../../base/assert.ts';
-import { CapturedHistory, type RecordOrder } from './captured-history.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
-import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
 import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
-import type { KvState, KvTables } from './state.ts';
 import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
+import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
+import { CapturedHistory, type RecordOrder } from './captured-history.ts';
+import type { KvState, KvTables } from './state.ts';
 
 /**
  * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It yields

@@ -9,15 +9,15 @@
  *   #start                                #boundary
  */
 import { invariant } from '../../base/assert.ts';
-import { KeyEventIndex } from '../history/key-event-index.ts';
-import type { EventNumber } from '../history/event-ring.ts';
-import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';
-import { ALL_KEYS, keyAfter, latin1ToBytes } from '../tables/key-text.ts';
 import type { KvRecord } from '../contract/operation-and-query-types.ts';
-import type { RecordTable } from '../records/record-table.ts';
-import { RowPage } from '../tables/row-page.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import type { WorkMeter } from '../cost/meter.ts';
+import type { EventNumber } from '../history/event-ring.ts';
+import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';
+import { KeyEventIndex } from '../history/key-event-index.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import { ALL_KEYS, keyAfter, latin1ToBytes } from '../tables/key-text.ts';
+import { RowPage } from '../tables/row-page.ts';
 
 /** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
 const PAGE_KEYS = 256;

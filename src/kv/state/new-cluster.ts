@@ -13,8 +13,9 @@
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
  */
-import { parseQueueKey } from '../../ops/queue-records.ts';
+
 import { invariant } from '../../base/assert.ts';
+import { parseQueueKey } from '../../ops/queue-records.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { runToCompletion } from '../entry/partially-applied-entry.ts';
 import { abortImport } from '../imports/import-operations.ts';

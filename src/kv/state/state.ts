@@ -2,28 +2,29 @@
  * The whole replicated state: the tables, plus a few numbers such as the revision. To add a table, add it to `KvTables`
  * below; the state's hash and its snapshots are derived from that interface.
  */
-import { AccessTable } from '../access/access-table.ts';
+
 import { invariant } from '../../base/assert.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
+import { AccessTable } from '../access/access-table.ts';
+import { LoginTable } from '../access/login-table.ts';
+import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
+import type { WorkMeter } from '../cost/meter.ts';
+import { SetDigest } from '../digest/set-digest.ts';
+import { hashScalars } from '../digest/state-hash.ts';
+import { ApplyProgress } from '../entry/apply-progress.ts';
+import { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
+import { EventLogTable } from '../event-log/event-log-table.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';
+import { RevisionTimes } from '../history/revision-times.ts';
 import { ImportTable } from '../imports/import-table.ts';
 import { LeaseLimit } from '../leases/lease-limit.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
-import { EventLogTable } from '../event-log/event-log-table.ts';
-import { LoginTable } from '../access/login-table.ts';
-import type { ReadView } from '../records/historical-reads.ts';
-import { ApplyProgress } from '../entry/apply-progress.ts';
-import { RecordTable } from '../records/record-table.ts';
-import { RevisionTimes } from '../history/revision-times.ts';
-import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
-import { SessionTable } from '../sessions/session-table.ts';
 import type { DrainReserve } from '../queues/drain-reserve.ts';
-import { SetDigest } from '../digest/set-digest.ts';
-import { hashScalars } from '../digest/state-hash.ts';
-import { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
+import type { ReadView } from '../records/historical-reads.ts';
+import { RecordTable } from '../records/record-table.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
-import type { WorkMeter } from '../cost/meter.ts';
+import { SessionTable } from '../sessions/session-table.ts';
 
 export interface KvTables {
   readonly records: RecordTable;

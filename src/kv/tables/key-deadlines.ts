@@ -7,8 +7,8 @@
  */
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import { keyWeight } from '../../ops/records.ts';
-import { OrderedKeys } from './ordered-keys.ts';
 import type { WorkMeter } from '../cost/meter.ts';
+import { OrderedKeys } from './ordered-keys.ts';
 
 /** A deadline is written as this many bytes, the highest first. They hold every safe integer. */
 const DEADLINE_BYTES = 7;

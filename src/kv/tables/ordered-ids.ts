@@ -1,7 +1,8 @@
 /** A sorted set of lease or session ids, for paginated listing. */
+
+import type { WorkMeter } from '../cost/meter.ts';
 import { keyToLatin1, latin1ToBytes } from './key-text.ts';
 import { OrderedKeys } from './ordered-keys.ts';
-import type { WorkMeter } from '../cost/meter.ts';
 
 export class OrderedIds {
   readonly #order: OrderedKeys;

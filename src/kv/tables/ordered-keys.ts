@@ -14,8 +14,8 @@
  * adjacent chunks together have more than C/2 keys, so there are at most 4 n/C + 1 chunks.
  */
 import { invariant } from '../../base/assert.ts';
-import type { TextRange } from './key-text.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import type { TextRange } from './key-text.ts';
 
 const MAX_CHUNK_KEYS = 512;
 

@@ -14,9 +14,10 @@
  * A principal with quota weight n may own up to n times the number of free rows, so it gets as much as n principals
  * together. Each request in the log carries its principal's weight, so that all nodes use the same weight.
  */
+
+import type { QuotaFailure } from '../contract/operation-and-query-types.ts';
 import type { Principal } from '../contract/principal.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { QuotaFailure } from '../contract/operation-and-query-types.ts';
 import { hashPrincipal } from '../digest/state-hash.ts';
 
 /** The quota usage of one client identity in one table. Every row that the client owns refers to this object. */

@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from './entry.ts';
-import type { ClusterTimeReading, LogIndex, MemberId, LogPosition, ReadSeq, Term } from './types.ts';
+import type { ClusterTimeReading, LogIndex, LogPosition, MemberId, ReadSeq, Term } from './types.ts';
 
 /**
  * The Raft messages between nodes. Every message, including a rejection, carries a term, so that a peer in an older

@@ -5,6 +5,7 @@
  * numbers must be safe integers (below 2^53).
  */
 import type { Millis } from '../../base/clock.ts';
+
 declare const memberIdBrand: unique symbol;
 
 /**

@@ -16,10 +16,10 @@
  * campaign.
  */
 import type { Millis } from '../../base/clock.ts';
-import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
-import { isQuorum, votersOf } from '../members/quorum.ts';
-import { hasCaughtUp } from './health.ts';
 import type { MemberId } from '../contract/types.ts';
+import { isQuorum, votersOf } from '../members/quorum.ts';
+import type { Campaign, EarlyCampaign, ElectionTimeout, RaftState } from '../state/raft-state.ts';
+import { hasCaughtUp } from './health.ts';
 
 /**
  * Delay before an early campaign, in heartbeat intervals. It applies when a follower still hears from the leader

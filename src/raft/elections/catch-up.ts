@@ -1,14 +1,14 @@
-import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../../base/assert.ts';
-import type { CatchUpState, RaftState, PreCandidate } from '../state/raft-state.ts';
-import { entryBytes } from '../log/entry-tail.ts';
+import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { PullResponse } from '../contract/message.ts';
+import type { LogPosition, MemberId } from '../contract/types.ts';
+import { entryBytes } from '../log/entry-tail.ts';
 import { tallyVotes } from '../members/quorum.ts';
+import type { CatchUpState, PreCandidate, RaftState } from '../state/raft-state.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import { restartElectionTimer } from './campaign-timer.ts';
 import { becomeFollower, becomePreCandidate } from './role-transitions.ts';
-import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;

@@ -1,17 +1,18 @@
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
-import {
-  campaignDueAt,
-  postponeEarlyCampaign,
-  restartElectionTimer,
-  rescheduleDueCampaign,
-  deferCampaignToOtherNode,
-} from './campaign-timer.ts';
-import { startCatchUpIfNeeded } from './catch-up.ts';
+import type { PreVote, PreVoteResponse, RequestVote, TimeoutNow, VoteResponse } from '../contract/message.ts';
+import type { LogPosition, MemberId } from '../contract/types.ts';
+import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
-import type { PreVote, PreVoteResponse, TimeoutNow, RequestVote, VoteResponse } from '../contract/message.ts';
-import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
+import {
+  campaignDueAt,
+  deferCampaignToOtherNode,
+  postponeEarlyCampaign,
+  rescheduleDueCampaign,
+  restartElectionTimer,
+} from './campaign-timer.ts';
+import { startCatchUpIfNeeded } from './catch-up.ts';
 import {
   becomeCandidate,
   becomeFollower,
@@ -19,7 +20,6 @@ import {
   becomePreCandidate,
   castVote,
 } from './role-transitions.ts';
-import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts. Messages arrive

@@ -1,8 +1,8 @@
 import type { Millis } from '../../base/clock.ts';
-import type { RaftState, Follower } from '../state/raft-state.ts';
-import { scheduleEarlyCampaign, EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer } from './campaign-timer.ts';
-import { becomeFollower } from './role-transitions.ts';
 import type { MemberId } from '../contract/types.ts';
+import type { Follower, RaftState } from '../state/raft-state.ts';
+import { EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer, scheduleEarlyCampaign } from './campaign-timer.ts';
+import { becomeFollower } from './role-transitions.ts';
 
 /**
  * Records a message from this term's leader: restarts the election timer, and turns a candidate into a follower (Raft

@@ -1,13 +1,13 @@
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
-import { deferCampaignToOtherNode } from './campaign-timer.ts';
-import type { RaftState, Leader } from '../state/raft-state.ts';
-import { isRemovalCommitted } from '../members/reconfigure.ts';
-import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
-import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, RequestRef } from '../contract/types.ts';
-import { isReadyToLead, isResponsive, ownHealth } from './health.ts';
+import { isRemovalCommitted } from '../members/reconfigure.ts';
 import type { Progress } from '../state/progress.ts';
+import type { Leader, RaftState } from '../state/raft-state.ts';
+import { deferCampaignToOtherNode } from './campaign-timer.ts';
+import { isReadyToLead, isResponsive, ownHealth } from './health.ts';
+import { becomeFollower } from './role-transitions.ts';
+import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
 
 /** Limits how often a leader with a degraded disk tries to transfer leadership, because each attempt pauses writes. */
 const DEGRADED_TRANSFER_INTERVAL_MS = 10_000;

@@ -1,8 +1,8 @@
 import type { Millis } from '../../base/clock.ts';
-import type { RaftState } from '../state/raft-state.ts';
-import { recordLeaderContact } from './leader-contact.ts';
-import { scheduleEarlyCampaign, onPeerConnectedAtStartup } from './campaign-timer.ts';
 import type { MemberId } from '../contract/types.ts';
+import type { RaftState } from '../state/raft-state.ts';
+import { onPeerConnectedAtStartup, scheduleEarlyCampaign } from './campaign-timer.ts';
+import { recordLeaderContact } from './leader-contact.ts';
 
 /**
  * Handles a connection to a peer that opened or closed. These events only make the node react sooner than its timers

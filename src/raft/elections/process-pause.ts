@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
-import { postponeElectionTimeout } from './campaign-timer.ts';
 import type { RaftState } from '../state/raft-state.ts';
+import { postponeElectionTimeout } from './campaign-timer.ts';
 
 /**
  * How long a node ignores timeouts after its process was paused, in heartbeat intervals. Three intervals let the node

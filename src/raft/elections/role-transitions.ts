@@ -1,13 +1,13 @@
-import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../../base/assert.ts';
-import { UncommittedEntries } from '../state/uncommitted-entries.ts';
-import type { Candidate, RaftState, Follower, Leader, PreCandidate } from '../state/raft-state.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { MemberId, Term } from '../contract/types.ts';
+import { membersOf } from '../members/quorum.ts';
 import { knownClusterTimeMs, recordClusterTime } from '../state/cluster-time.ts';
 import { Progress } from '../state/progress.ts';
-import { membersOf } from '../members/quorum.ts';
+import type { Candidate, Follower, Leader, PreCandidate, RaftState } from '../state/raft-state.ts';
 import { ReadBarriers } from '../state/read-barriers.ts';
+import { UncommittedEntries } from '../state/uncommitted-entries.ts';
 import { cancelEarlyCampaign, restartElectionTimer } from './campaign-timer.ts';
-import type { MemberId, Term } from '../contract/types.ts';
 
 /**
  * All changes of role:

@@ -1,10 +1,10 @@
 import type { Millis } from '../../base/clock.ts';
-import type { RaftState, PendingPull } from '../state/raft-state.ts';
-import { voteRejectionReason } from './election.ts';
 import type { Entry } from '../contract/entry.ts';
-import { requestFetch } from '../state/fetches.ts';
 import type { PullRequest } from '../contract/message.ts';
-import type { MemberId, LogPosition } from '../contract/types.ts';
+import type { LogPosition, MemberId } from '../contract/types.ts';
+import { requestFetch } from '../state/fetches.ts';
+import type { PendingPull, RaftState } from '../state/raft-state.ts';
+import { voteRejectionReason } from './election.ts';
 
 /**
  * Sends log entries to a pre-candidate that needs them to win an election (catch-up.ts). Replying changes no durable

@@ -1,9 +1,9 @@
 import type { Millis } from '../../base/clock.ts';
-import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
-import type { Progress } from '../state/progress.ts';
 import { MAX_WRITE_LATENCY_MS } from '../state/disk-latency.ts';
-import { quorumWriteLatencyMs } from './health.ts';
+import type { Progress } from '../state/progress.ts';
+import type { Leader, LeadershipTransfer, RaftState } from '../state/raft-state.ts';
 import { campaignDueAt } from './campaign-timer.ts';
+import { quorumWriteLatencyMs } from './health.ts';
 
 /**
  * Returns when the next timer expires, so that the caller can pass a `wake` input then.

@@ -1,6 +1,6 @@
 import { invariant } from '../../base/assert.ts';
-import type { RaftState, Leader } from '../state/raft-state.ts';
 import { membersOf } from '../members/quorum.ts';
+import type { Leader, RaftState } from '../state/raft-state.ts';
 
 /** Checks the cheap invariants of the current state. */
 export function checkCheapStateInvariants(core: RaftState): void {

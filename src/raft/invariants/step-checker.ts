@@ -1,5 +1,5 @@
 import type { RaftState } from '../state/raft-state.ts';
-import { checkExpensiveStateInvariants, checkCheapStateInvariants } from './state-invariants.ts';
+import { checkCheapStateInvariants, checkExpensiveStateInvariants } from './state-invariants.ts';
 import {
   captureState,
   checkCommitIsOnQuorum,

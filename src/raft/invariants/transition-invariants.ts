@@ -1,8 +1,8 @@
 import { invariant } from '../../base/assert.ts';
-import type { RaftState } from '../state/raft-state.ts';
 import type { Role } from '../contract/io.ts';
-import { highestQuorumValue } from '../members/quorum.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
+import { highestQuorumValue } from '../members/quorum.ts';
+import type { RaftState } from '../state/raft-state.ts';
 
 /** A copy of parts of the state, taken before a step so that it can be compared with the state after the step. */
 export interface PreviousState {

@@ -1,11 +1,11 @@
 import { invariant } from '../../base/assert.ts';
 import type { Entry } from '../contract/entry.ts';
-import { EntryTail } from './entry-tail.ts';
 import type { DurableState } from '../contract/io.ts';
 import type { Membership, MembershipAt } from '../contract/membership.ts';
+import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
+import { EntryTail } from './entry-tail.ts';
 import { MembershipHistory } from './membership-history.ts';
 import { TermRuns } from './term-runs.ts';
-import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
 /** Log changes that have not been handed to storage yet: truncate from `truncateFrom`, then append. */
 export interface UnwrittenChanges {

@@ -1,5 +1,5 @@
-import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../../base/assert.ts';
+import type { Millis } from '../../base/clock.ts';
 import type { HardState, LogIndex, WriteSeq } from '../contract/types.ts';
 
 /** The term, vote and last log index that are synced to disk and would survive a crash now. */

@@ -1,11 +1,11 @@
-import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../../base/assert.ts';
-import type { RaftState, Leader } from '../state/raft-state.ts';
-import type { RaftInput, EffectiveMembership } from '../contract/io.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { EffectiveMembership, RaftInput } from '../contract/io.ts';
 import type { Membership } from '../contract/membership.ts';
-import { Progress } from '../state/progress.ts';
-import { membersOf } from './quorum.ts';
 import type { MemberId } from '../contract/types.ts';
+import { Progress } from '../state/progress.ts';
+import type { Leader, RaftState } from '../state/raft-state.ts';
+import { membersOf } from './quorum.ts';
 
 type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
 

@@ -1,8 +1,8 @@
 import { invariant } from '../../base/assert.ts';
-import type { RaftState } from '../state/raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
 import { EMPTY_LIST } from '../contract/io.ts';
 import { requestFetch } from '../state/fetches.ts';
+import type { RaftState } from '../state/raft-state.ts';
 
 /**
  * Size of one storage read of entries to apply, as a multiple of `maxAppendBytes`. With smaller reads, a restart with a

@@ -1,13 +1,13 @@
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
-import type { RaftState, Follower } from '../state/raft-state.ts';
-import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { AppendEntries, InstallSnapshot } from '../contract/message.ts';
-import { commitThrough } from '../state/commit.ts';
-import { recordClusterTime } from '../state/cluster-time.ts';
+import type { LogPosition, MemberId } from '../contract/types.ts';
 import { ownHealth } from '../elections/health.ts';
+import { recordLeaderContact } from '../elections/leader-contact.ts';
+import { recordClusterTime } from '../state/cluster-time.ts';
+import { commitThrough } from '../state/commit.ts';
+import type { Follower, RaftState } from '../state/raft-state.ts';
 import { storeEntries } from '../state/store-entries.ts';
-import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * A follower normally responds to an append only after the entries are durable. If it has sent no response for this

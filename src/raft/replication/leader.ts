@@ -1,15 +1,15 @@
-import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../../base/assert.ts';
-import type { RaftState, Leader } from '../state/raft-state.ts';
-import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { ProposalRejectionReason, RaftInput } from '../contract/io.ts';
 import type { AppendRejected, AppendResponse } from '../contract/message.ts';
-import { commitThrough } from '../state/commit.ts';
-import type { Progress } from '../state/progress.ts';
+import type { LogIndex, MemberId, RequestRef } from '../contract/types.ts';
+import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
+import { becomeFollower } from '../elections/role-transitions.ts';
 import { highestQuorumValue } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
-import { becomeFollower } from '../elections/role-transitions.ts';
-import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
-import type { LogIndex, MemberId, RequestRef } from '../contract/types.ts';
+import { commitThrough } from '../state/commit.ts';
+import type { Progress } from '../state/progress.ts';
+import type { Leader, RaftState } from '../state/raft-state.ts';
 
 type ProposeInput = Extract<RaftInput, { type: 'propose' }>;
 type ReadInput = Extract<RaftInput, { type: 'read' }>;

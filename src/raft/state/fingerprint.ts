@@ -1,6 +1,6 @@
-import type { Millis } from '../../base/clock.ts';
 import { unreachable } from '../../base/assert.ts';
-import type { Campaign, RaftState, Leader, LeadershipTransfer, RoleState } from './raft-state.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { Campaign, Leader, LeadershipTransfer, RaftState, RoleState } from './raft-state.ts';
 
 /**
  * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that it has

@@ -1,30 +1,30 @@
 import type { Millis } from '../../base/clock.ts';
-import type { UncommittedEntries } from './uncommitted-entries.ts';
 import type { Entry } from '../contract/entry.ts';
 import type {
-  LeadershipStatus,
   EffectiveMembership,
+  LeadershipStatus,
   LogFetch,
   RaftOptions,
   RaftResult,
 } from '../contract/io.ts';
-import type { RaftLog } from '../log/log.ts';
 import type { Message } from '../contract/message.ts';
-import type { ApplyProgress } from './apply-progress.ts';
-import type { DiskLatencyEstimator } from './disk-latency.ts';
-import type { Progress } from './progress.ts';
-import type { ReadBarriers } from './read-barriers.ts';
-import type { HeartbeatGaps } from './heartbeat-gaps.ts';
 import type {
   ClusterTimeReading,
   LogIndex,
-  MemberId,
   LogPosition,
+  MemberId,
   ReadSeq,
   RequestRef,
   Term,
 } from '../contract/types.ts';
+import type { RaftLog } from '../log/log.ts';
 import type { WriteQueue } from '../log/write-queue.ts';
+import type { ApplyProgress } from './apply-progress.ts';
+import type { DiskLatencyEstimator } from './disk-latency.ts';
+import type { HeartbeatGaps } from './heartbeat-gaps.ts';
+import type { Progress } from './progress.ts';
+import type { ReadBarriers } from './read-barriers.ts';
+import type { UncommittedEntries } from './uncommitted-entries.ts';
 
 /**
  * The complete Raft state of one node. `raft.ts` owns it, and the modules in `elections`, `replication` and `members`

@@ -1,7 +1,7 @@
 import { invariant } from '../../base/assert.ts';
-import type { RaftState } from './raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
+import type { RaftState } from './raft-state.ts';
 
 /**
  * Stores entries received from another node. Skips entries that the log already has, and truncates the log only at the

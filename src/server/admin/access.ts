@@ -3,8 +3,8 @@ import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
-import type { RouteHandler } from './handler.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import type { RouteHandler } from './handler.ts';
 
 export const handleAccessChange: RouteHandler<'changeAccess'> = async (
   { ifRevision = 0, timeoutMs },

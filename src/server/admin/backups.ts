@@ -1,5 +1,6 @@
 /** Where a backup begins, over HTTP or etcd's API, and where its client reports that it is stored. */
 import { Transform } from 'node:stream';
+
 import { invalidArgumentError, isErrorCode, QuorateError } from '../../wire/errors.ts';
 import { backupLength, encodeBackup } from '../restore/backups/backup-file.ts';
 import type { AdminRequest, RouteHandler } from './handler.ts';

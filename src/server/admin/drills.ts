@@ -2,16 +2,17 @@
  * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is allowed,
  * stores a record of it, and injects the fault.
  */
-import type { Millis } from '../../base/clock.ts';
+
+import type { DrillRequest } from '../../admin/faults.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 import type { KvClient } from '../../api/local-client.ts';
+import type { Millis } from '../../base/clock.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import { type ErrorDetails, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { NodeStatus } from '../../admin/status.ts';
 import { writeToEventLog } from '../runtime/events/event-log.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
-import type { DrillRequest } from '../../admin/faults.ts';
 
 /**
  * The minimum time between the starts of two drills (failover tests), even if the leader has changed in between. It is

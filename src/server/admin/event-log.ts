@@ -1,9 +1,9 @@
 /** Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's record. */
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseEventDetails, writeToEventLog } from '../runtime/events/event-log.ts';
 import type { RouteHandler } from './handler.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
 
 export const handleEventLog: RouteHandler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
   const { backup, drill, failover } = await admin.readEventLog(timeoutMs);

@@ -2,12 +2,12 @@
  * Implements the faults that a drill (a failover test) injects. Each fault ends on its own after a set time, because
  * the client that requested it may have disconnected by then. Faults are available only if the setting `drills` is on.
  */
-import type { Millis, Clock } from '../../base/clock.ts';
+import type { Clock, Millis } from '../../base/clock.ts';
 import type { DialedSocket, FrameSocket } from '../../transport/index.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
 
 /** Wraps `host` so that drills (failover tests) can pause the node or cut its peer connections. */
 export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger): NodeHost {

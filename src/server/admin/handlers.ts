@@ -8,8 +8,8 @@ import { sumUsage } from '../loop/clients/client-usage.ts';
 import { parseRecoveryRequest } from '../restore/recovery/steps.ts';
 import { handleAccessChange, handlePermissions } from './access.ts';
 import { handleBackupReport } from './backups.ts';
-import type { HandledRouteName, RouteHandler } from './handler.ts';
 import { handleDrillMeasurements, handleEventLog } from './event-log.ts';
+import type { HandledRouteName, RouteHandler } from './handler.ts';
 import { handleMemberChange, handleMemberList, handlePlacement } from './members.ts';
 
 export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name> } = {

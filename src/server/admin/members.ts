@@ -1,8 +1,9 @@
 /** Lists and changes the members and the placement. `LeaderRequests` takes a change to the leader. */
 import { randomBytes } from 'node:crypto';
+
 import type { ParamsOf } from '../../admin/routes.ts';
-import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { describeMemberChange } from '../cluster/members/member-change-plans.ts';
 import { newMemberNumber } from '../cluster/members/member-numbers.ts';
 import { checkPlacement, parsePlacement } from '../cluster/placement/check-placement.ts';

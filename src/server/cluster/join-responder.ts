@@ -1,17 +1,17 @@
 /** Responds to the join requests of other nodes. members/join-scheduler.ts sends those of this node. */
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { ExpectedPeerIds, PeerLinks } from '../../transport/index.ts';
+import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import type { PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
-import type { ForkDetector } from './divergence/fork-detector.ts';
-import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
-import type { ClusterMembers } from './members/cluster-members.ts';
-import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
-import { notAMemberMessage } from './members/membership-plans.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import { isName } from '../config/setting-kinds.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
+import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
+import type { ForkDetector } from './divergence/fork-detector.ts';
+import type { ClusterMembers } from './members/cluster-members.ts';
 import { isRecoveredFrom, latestGenesisOf } from './members/genesis-members.ts';
+import { notAMemberMessage } from './members/membership-plans.ts';
 import { isAddress } from './members/peer-address.ts';
 
 interface JoinResponderParts {

@@ -1,9 +1,10 @@
 /** Opens the data directory of this node, and checks that its cluster is the one in the settings. */
+
+import type { IdentityRecord } from '../../storage/index.ts';
 import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import type { IdentityRecord } from '../../storage/index.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { checkStandaloneDirectory } from './members/standalone.ts';
 
 /**

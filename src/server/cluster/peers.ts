@@ -5,41 +5,41 @@ import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.
 import type { LogOutline, MemberId } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
-import { exchangePeerStatus, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
-import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
-import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
+import { exchangePeerStatus, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type {
   Genesis,
+  JoinRequest,
   NamedAddress,
   PeerHello,
   PeerMessage,
-  JoinRequest,
   PeerStatus,
 } from '../../wire/messages/peer-protocol.ts';
+import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
+import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
-import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
-import type { AuthenticatedPeer } from '../runtime/host/listening.ts';
-import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
-import { createDecisionLogger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
-import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
-import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
-import { ClusterMembers } from './members/cluster-members.ts';
-import type { NodeCopy } from './divergence/copy-detector.ts';
-import { JoinScheduler } from './members/join-scheduler.ts';
-import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
-import { linkOptions, localPeerAddress } from './members/link-options.ts';
-import { clusterIdOf, isRecoveredFrom, lineageOf } from './members/genesis-members.ts';
-import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
-import { isAddress } from './members/peer-address.ts';
+import type { AuthenticatedPeer } from '../runtime/host/listening.ts';
+import { createDecisionLogger } from '../runtime/host/logger.ts';
+import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
+import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
+import type { NodeCopy } from './divergence/copy-detector.ts';
+import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
 import { JoinResponder } from './join-responder.ts';
-import { Relay, type RelayDeps } from './relay.ts';
+import { ClusterMembers } from './members/cluster-members.ts';
+import { clusterIdOf, isRecoveredFrom, lineageOf } from './members/genesis-members.ts';
+import { JoinScheduler } from './members/join-scheduler.ts';
+import { LeaderRequests, type LeaderTasks } from './members/leader-requests.ts';
+import { linkOptions, localPeerAddress } from './members/link-options.ts';
+import { isAddress } from './members/peer-address.ts';
+import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
+import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
+import { Relay, type RelayDeps } from './relay.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first

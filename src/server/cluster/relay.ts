@@ -3,19 +3,20 @@
  * A request travels over an open peer connection, in the client's name, and is never passed on again. Unlike
  * `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are missing.
  */
+
+import { Deferred } from '../../base/deferred.ts';
 import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
+  type AdminResult,
   MAX_RELAYED_BYTES,
   type PeerMessage,
   type RouteCall,
-  type AdminResult,
 } from '../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { Deferred } from '../../base/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
-import { failureToError, errorToFailure } from './members/leader-requests.ts';
+import { errorToFailure, failureToError } from './members/leader-requests.ts';
 
 /** The most pending requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
 const MAX_OPEN_REQUESTS = 16;

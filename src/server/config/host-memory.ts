@@ -1,6 +1,7 @@
 /** Fits the settings to the memory of this machine. */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+
 import { errorWithHint } from '../../wire/errors.ts';
 import { minMemoryFor } from './memory-allocation.ts';
 import { resolveSettings } from './resolve.ts';

@@ -9,8 +9,9 @@
  *   "a".."c"       the keys from a up to but without c; "a".. has no end. Each side is quoted or in base64
  */
 import { isUtf8 } from 'node:buffer';
-import { keyAfter, latin1ToBytes, type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
+
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
+import { keyAfter, latin1ToBytes, type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 
 const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;

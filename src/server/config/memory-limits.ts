@@ -5,9 +5,10 @@
  *       64 MiB      1 GiB     values
  *      204 MiB    768 MiB     clients: two thirds for unread responses and incomplete requests, one third for watches
  */
-import { computeMemoryAllocation, BASELINE_MEMORY_BYTES } from './memory-allocation.ts';
+
+import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
+import { BASELINE_MEMORY_BYTES, computeMemoryAllocation } from './memory-allocation.ts';
 import type { NodeLimits } from './settings.ts';
-import { DEFAULT_LIMITS, DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
 
 const MIB = 1_024 * 1_024;
 const GIB = 1_024 * MIB;

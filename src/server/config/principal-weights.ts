@@ -1,6 +1,7 @@
 /** The type of the setting `principalWeights`: `user:fleet=10,address:10.0.0.7=4`, or an object in a file. */
 import { isIP } from 'node:net';
-import type { Principal, PrincipalWeights, ClientPrincipal } from '../../kv/contract/principal.ts';
+
+import type { ClientPrincipal, Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import { addressPrincipal, isPrincipal } from '../../wire/names/principals.ts';
 import { integer, type SettingKind } from './setting-kinds.ts';
 

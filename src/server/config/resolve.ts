@@ -2,20 +2,21 @@
  * Resolves the settings of a node: fills in defaults, validates each value, and checks that the values are consistent.
  */
 import { readFile } from 'node:fs/promises';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
+
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
+import { DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
+import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import type { HostPort, PeerAddress } from './setting-kinds.ts';
-import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
-import { UserSettings } from './sources.ts';
-import type { EffectiveSetting, SettingsFile, SettingsInput } from './sources.ts';
 import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
-import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
-import { DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
+import type { HostPort, PeerAddress } from './setting-kinds.ts';
+import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
+import type { EffectiveSetting, SettingsFile, SettingsInput } from './sources.ts';
+import { UserSettings } from './sources.ts';
 
 const STANDALONE_ID = 'n1';
 const STANDALONE_CLUSTER = 'standalone';

@@ -1,6 +1,7 @@
 /** Internal limits and delays of the Raft core and the node's event loop, with the reason for each value. */
-import { computeMemoryAllocation } from './memory-allocation.ts';
+
 import type { SchedulerOptions } from '../scheduling/scheduler.ts';
+import { computeMemoryAllocation } from './memory-allocation.ts';
 
 export interface RuntimeTuning {
   readonly commitDelayMs: number;

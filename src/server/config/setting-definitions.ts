@@ -5,18 +5,19 @@
  *   key            flag                variable                 configuration file
  *   heartbeatMs    --heartbeat-ms 50   QUORATE_HEARTBEAT_MS=50  "heartbeatMs": 50
  */
+
+import type { Principal } from '../../kv/contract/principal.ts';
 import {
   DEFAULT_CLIENT_PORT,
   MAX_KEYS_PER_READ,
   REQUEST_BYTES_HARD_LIMIT,
   TLS_FILES,
 } from '../../wire/defaults.ts';
-import type { Principal } from '../../kv/contract/principal.ts';
+import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 import { parseKeyRange } from './key-patterns.ts';
 import { principalWeights } from './principal-weights.ts';
 import * as kinds from './setting-kinds.ts';
-import { toSettingRow, type Setting, type SettingRow } from './setting-types.ts';
-import { DEFAULT_LIMITS, DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
+import { type Setting, type SettingRow, toSettingRow } from './setting-types.ts';
 
 const MIB = 1_024 * 1_024;
 const GIB = 1_024 * MIB;

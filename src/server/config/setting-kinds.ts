@@ -3,6 +3,7 @@
  * returns the value or the rule that it violates.
  */
 import { isIP } from 'node:net';
+
 import { describeRange, parseQuantity } from '../../base/units.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 

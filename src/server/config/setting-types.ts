@@ -1,5 +1,5 @@
 /** The type of a row in the table of settings. */
-import type { SettingKind, ParsedSetting } from './setting-kinds.ts';
+import type { ParsedSetting, SettingKind } from './setting-kinds.ts';
 
 export interface Setting<T> {
   readonly kind: SettingKind<T>;

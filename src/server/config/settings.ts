@@ -1,5 +1,6 @@
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
+import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 import {
   SETTING_KEYS,
   type SettingKey,
@@ -7,7 +8,6 @@ import {
   type SettingValues,
 } from './setting-definitions.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
-import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 
 /** The settings that `resolveSettings` renames, nests, or computes from other values. */
 const CUSTOM_KEYS = [

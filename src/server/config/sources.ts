@@ -3,9 +3,10 @@
  * default. Unknown keys are errors, because a misspelled setting must not be ignored.
  */
 import { inspect } from 'node:util';
+
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { closestSpelling } from './spelling.ts';
-import { isServiceVariable, toFlagName, toEnvName } from './flag-and-env-names.ts';
+import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
 import {
   isSettingKey,
   SETTING_KEYS,
@@ -15,7 +16,7 @@ import {
   type SettingValues,
 } from './setting-definitions.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { closestSpelling } from './spelling.ts';
 
 export interface SettingsInput {
   /** The flags on the command line, by key; undefined for a flag that is not given. */

@@ -1,11 +1,11 @@
 /** Texts for `--log-level debug` and `trace`: single messages and memberships. Keys and values are left out. */
 import type { ApiResponse } from '../../api/connection.ts';
-import { describeMessageBody } from '../../raft/describe.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
+import { describeMessageBody } from '../../raft/describe.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts';
 import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
+import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts';
 
 export function traceReceived(trace: DecisionLogger, event: LoopEvent): void {
   if (event.type === 'peerMessages') {

@@ -4,9 +4,9 @@
  * resetting the timer so often, the driver lets it fire early and only then sets it again.
  * If the loop runs late, the driver first tells it that the process was paused.
  */
-import type { Millis, Cancel } from '../../base/clock.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
+import type { Cancel, Millis } from '../../base/clock.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
 import type { StageTimer } from '../runtime/metrics/stage-timer.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PauseDetector } from './pause-detector.ts';

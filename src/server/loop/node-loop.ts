@@ -13,45 +13,45 @@
  * (scheduling/scheduler.ts) for what they must do later.
  */
 import type { Millis } from '../../base/clock.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type {
-  LeadershipStatus,
   EffectiveMembership,
+  LeadershipStatus,
   RaftOutput,
   RaftResult,
 } from '../../raft/contract/io.ts';
+import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
-import type { AccessState } from '../../kv/access/access-state.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
-import { Applier } from './writes/applier.ts';
-import { TransferRequests } from './leader/transfer-requests.ts';
-import { ClientConnections } from './clients/connections.ts';
-import { ClusterClock } from './leader/cluster-clock.ts';
-import { AccessReconciler } from './leader/access-reconciler.ts';
-import { Expirer } from './leader/expirer.ts';
-import { AutoCompactor } from './leader/auto-compactor.ts';
-import type { LoopObserver } from '../runtime/host/node-host.ts';
+import { mayHaveReplicas } from '../../wire/names/registrations.ts';
+import { PeerStability } from '../cluster/placement/peer-stability.ts';
+import { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
 import { LeaderView } from '../runtime/contract/leader-view.ts';
+import type { LoopDeps, LoopEvent, NodeLoopOptions } from '../runtime/contract/loop-types.ts';
+import type { LoopObserver } from '../runtime/host/node-host.ts';
+import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import { IMMEDIATELY, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import { ClientConnections } from './clients/connections.ts';
+import { MemberDirectory } from './clients/member-directory.ts';
 import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
+import { createReadResponses } from './clients/read-responses.ts';
+import { describeMembers } from './debug-log.ts';
+import { GracefulShutdown } from './graceful-shutdown.ts';
+import { AccessReconciler } from './leader/access-reconciler.ts';
+import { AutoCompactor } from './leader/auto-compactor.ts';
+import { ClusterClock } from './leader/cluster-clock.ts';
+import { Expirer } from './leader/expirer.ts';
 import { FleetGrace } from './leader/fleet-grace.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
-import type { LoopEvent, LoopDeps, NodeLoopOptions } from '../runtime/contract/loop-types.ts';
-import { MemberDirectory } from './clients/member-directory.ts';
-import { describeMembers } from './debug-log.ts';
-import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
-import { createReadResponses } from './clients/read-responses.ts';
-import { ReadPath } from './reads/read-path.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
-import { PeerStability } from '../cluster/placement/peer-stability.ts';
-import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
-import { GracefulShutdown } from './graceful-shutdown.ts';
-import { WritePath } from './writes/write-path.ts';
-import { IMMEDIATELY, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import { TransferRequests } from './leader/transfer-requests.ts';
+import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
+import { ReadPath } from './reads/read-path.ts';
+import { Applier } from './writes/applier.ts';
 import type { WriteResponses } from './writes/write-batches.ts';
-import { mayHaveReplicas } from '../../wire/names/registrations.ts';
+import { WritePath } from './writes/write-path.ts';
 
 /** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
 const MAX_ROUNDS = 8;

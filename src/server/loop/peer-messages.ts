@@ -1,14 +1,14 @@
 import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
-import type { Raft } from '../../raft/raft.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
+import type { Raft } from '../../raft/raft.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { LoopDeps } from '../runtime/contract/loop-types.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
-import type { ReadPath } from './reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
+import type { LoopDeps } from '../runtime/contract/loop-types.ts';
+import type { ReadPath } from './reads/read-path.ts';
 import { notLeaderResult } from './writes/write-batches.ts';
 import type { WritePath } from './writes/write-path.ts';
 

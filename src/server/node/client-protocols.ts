@@ -1,24 +1,24 @@
 /** Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node. */
 import type { OpenConnection } from '../../api/connection.ts';
+import type { LeaderState } from '../../etcd/index.ts';
 import { AuthFailureLog } from '../access/authentication/auth-failures.ts';
 import { Authenticator } from '../access/authentication/authenticator.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
-import { HttpBodies } from '../protocols/http/bodies.ts';
-import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
+import { changeAccess } from '../admin/access.ts';
+import type { NodeAdmin } from '../admin/node-admin.ts';
+import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { isGatewayRequest } from '../protocols/client-gate.ts';
+import { EtcdPort } from '../protocols/etcd/etcd-port.ts';
+import { HttpBodies } from '../protocols/http/bodies.ts';
+import { serveHttp, serveMetricsPort } from '../protocols/http/routes.ts';
+import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
 import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { NodeAdmin } from '../admin/node-admin.ts';
-import { serveHttp, serveMetricsPort } from '../protocols/http/routes.ts';
-import { changeAccess } from '../admin/access.ts';
 import type { ClientServices } from './client-services.ts';
-import { isGatewayRequest } from '../protocols/client-gate.ts';
-import { EtcdPort } from '../protocols/etcd/etcd-port.ts';
-import type { NodeRuntime } from './node-runtime.ts';
-import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
-import type { LeaderState } from '../../etcd/index.ts';
 import { isRuntimeReady } from './describe-node.ts';
+import type { NodeRuntime } from './node-runtime.ts';
 
 /** How long the node waits for its own change of the access rules, or renewal of login tokens. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;

@@ -1,6 +1,7 @@
 /** Reads committed entries from a node's log, for `GET /v1/log`. */
-import type { Raft } from '../../raft/raft.ts';
+
 import type { LogIndex } from '../../raft/contract/types.ts';
+import type { Raft } from '../../raft/raft.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import type { CommittedEntries } from '../admin/node-admin.ts';

@@ -1,32 +1,33 @@
 /** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
 import { createHash } from 'node:crypto';
+
+import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';
-import type { NodeAccess } from '../access/authentication/node-access.ts';
+import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { IdentityRecord, NodeRun } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseForFeatureLevel } from '../../wire/versions.ts';
-import { configuredMembers, type MemberInfo } from '../cluster/members/member-list.ts';
+import type { NodeAccess } from '../access/authentication/node-access.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
+import { configuredMembers, type MemberInfo } from '../cluster/members/member-list.ts';
 import type { Peers } from '../cluster/peers.ts';
-import type { NodeSettings } from '../config/settings.ts';
 import { stallTimeoutMs } from '../config/runtime-tuning.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
-import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
-import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
+import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { hasLogArchive, parseBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { storedIncidents } from '../runtime/events/stored-incidents.ts';
-import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
+import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
-import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { isCommittedVoter, isReplicaEligible, notReadyReason, type Readiness } from '../status/readiness.ts';
-import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
 import type { NodeRuntime } from './node-runtime.ts';
+import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
 
 /**
  * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and state

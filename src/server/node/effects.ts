@@ -3,8 +3,8 @@ import type { Peers } from '../cluster/peers.ts';
 import { tracePeerMessage, traceResponse } from '../loop/debug-log.ts';
 import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import type { ClientServices } from './client-services.ts';
 import type { LoopObserver } from '../runtime/host/node-host.ts';
+import type { ClientServices } from './client-services.ts';
 
 export function createPeerEffects(peers: Peers, log: Logger): PeerEffects {
   const trace = createDecisionLogger('trace', log);

@@ -1,5 +1,6 @@
 /** Chooses the log of a node that runs inside another application. */
 import { Writable } from 'node:stream';
+
 import { errorWithHint } from '../../wire/errors.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { Logger } from '../runtime/host/logger.ts';

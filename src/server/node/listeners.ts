@@ -1,22 +1,23 @@
 /** The ports of a node: one for clients and HTTP, one for other nodes, and optionally one for metrics. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
+
 import type { Cancel, Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { firstMetadataValue } from '../../etcd/contract/metadata.ts';
-import { listen } from '../../transport/index.ts';
 import type { AnyRequest, HttpRejection, Listener, ListenerOptions } from '../../transport/index.ts';
+import { listen } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import { acceptsAnyHost, ClientGate, rejectUnknownPath } from '../protocols/client-gate.ts';
 import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { acceptsAnyHost, ClientGate, rejectUnknownPath } from '../protocols/client-gate.ts';
 import type {
-  ListenerHandlers,
-  BoundListeners,
   AuthenticateCall,
   AuthenticationService,
+  BoundListeners,
+  ListenerHandlers,
 } from '../runtime/host/listening.ts';
 
 /** How often the ports look for credentials that have expired, and renew the login tokens that are in use. */

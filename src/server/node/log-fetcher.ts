@@ -4,9 +4,9 @@
  */
 import type { LogFetch } from '../../raft/contract/io.ts';
 import type { LogStore } from '../../storage/index.ts';
-import type { TransferPacer } from '../scheduling/transfer-pacer.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
+import type { TransferPacer } from '../scheduling/transfer-pacer.ts';
 
 export interface LogFetcherOptions {
   readonly log: Pick<LogStore, 'read'>;

@@ -1,14 +1,14 @@
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
 import { runtimeTuning } from '../config/runtime-tuning.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { RuntimeStores } from './runtime-types.ts';
-import type { NodeLoopOptions } from '../runtime/contract/loop-types.ts';
-import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { NodeLoopOptions } from '../runtime/contract/loop-types.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
+import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import type { RuntimeStores } from './runtime-types.ts';
 
 /** Builds the options of `NodeLoop` from the settings and from the data on disk. */
 export function buildLoopOptions(

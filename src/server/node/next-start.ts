@@ -5,7 +5,7 @@
  */
 import type { StartProblem } from '../../admin/status.ts';
 import { isDataLoss } from '../../storage/index.ts';
-import { checkListenAddress, CLUSTER_WIDE_SETTINGS } from '../../transport/index.ts';
+import { CLUSTER_WIDE_SETTINGS, checkListenAddress } from '../../transport/index.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
@@ -18,8 +18,8 @@ import type { NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { RunningNodeInfo } from '../runtime/host/node-host.ts';
-import { systemHost } from './system-host.ts';
 import { missingTlsError } from './node-errors.ts';
+import { systemHost } from './system-host.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 

@@ -2,46 +2,46 @@
  * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
+
+import type { ClientUsage } from '../../admin/activity.ts';
 import { invariant } from '../../base/assert.ts';
-import { leaderRankOf } from '../../wire/names/zones.ts';
 import type { Millis } from '../../base/clock.ts';
+import { Deferred } from '../../base/deferred.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
-import { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
+import { Raft } from '../../raft/raft.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError, wrapError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import type { NodeSettings } from '../config/settings.ts';
-import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
+import { leaderRankOf } from '../../wire/names/zones.ts';
+import type { CommittedEntries, RevisionAge } from '../admin/node-admin.ts';
 import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
-import type { ClientUsage } from '../../admin/activity.ts';
-import type { RevisionAge } from '../admin/node-admin.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
-import { Deferred } from '../../base/deferred.ts';
-import { toLoopError, createInternalErrorLogger } from './node-errors.ts';
-import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
-import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent, LoopDeps } from '../runtime/contract/loop-types.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { traceReceived } from '../loop/debug-log.ts';
+import { EventDriver } from '../loop/event-driver.ts';
+import { NodeLoop } from '../loop/node-loop.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
-import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import { RecentLoad } from '../runtime/metrics/recent-load.ts';
+import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
 import type { AppliedLogState } from '../maintenance/snapshots/builder.ts';
-import { hasLogArchive } from '../runtime/events/backup-schedule.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
-import type { CommittedEntries } from '../admin/node-admin.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import type { LoopDeps, LoopEvent } from '../runtime/contract/loop-types.ts';
+import { hasLogArchive } from '../runtime/events/backup-schedule.ts';
+import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
+import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
+import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import { RecentLoad } from '../runtime/metrics/recent-load.ts';
+import { TransferPacer } from '../scheduling/transfer-pacer.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import type { RuntimeDeps, RuntimeCallbacks, RuntimeStores } from './runtime-types.ts';
-import { EventDriver } from '../loop/event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
-import { traceReceived } from '../loop/debug-log.ts';
-import { NodeLoop } from '../loop/node-loop.ts';
-import { TransferPacer } from '../scheduling/transfer-pacer.ts';
+import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
+import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
 /** With more open client requests than this, the scrubber (the background check for corrupt files) slows down. */
 const BUSY_REQUESTS = 64;

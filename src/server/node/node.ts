@@ -7,61 +7,62 @@
  * recovery retires the node, and then makes it the initial member or a new member of a recovered cluster (server/restore/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
+
+import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
+import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { AWAITS_INIT, type OpenConnection } from '../../api/connection.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import { Deferred } from '../../base/deferred.ts';
+import type { SenderIdentity } from '../../kv/contract/principal.ts';
 import { logIdOf, type NodeRun } from '../../storage/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { CORRUPT_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeInitialRules } from '../access/authorization/first-rules.ts';
 import { createLeaderTasks, reportToPeer } from '../admin/call-route.ts';
-import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
-import type { MemberChange } from '../../wire/messages/member-change.ts';
+import { NodeAdmin } from '../admin/node-admin.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../../base/deferred.ts';
-import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
-import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
-import type { NodeDirectory, NodeHost, RunningNodeInfo } from '../runtime/host/node-host.ts';
-import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
-import { RecentEvents } from '../runtime/events/recent-events.ts';
-import { NodeAdmin } from '../admin/node-admin.ts';
-import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
-import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
-import type { RecoveryRequest } from '../restore/recovery/steps.ts';
-import type { SurvivorReport } from '../../admin/survivor-report.ts';
+import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import { DescriptorMonitor } from '../maintenance/space/descriptor-monitor.ts';
 import { DiskMonitor } from '../maintenance/space/disk-monitor.ts';
 import { HeapMonitor } from '../maintenance/space/heap-monitor.ts';
-import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
+import type { RecoveryRequest } from '../restore/recovery/steps.ts';
+import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
+import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
+import { RecentEvents } from '../runtime/events/recent-events.ts';
+import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { NodeDirectory, NodeHost, RunningNodeInfo } from '../runtime/host/node-host.ts';
+import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
+import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
+import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
-import { RuntimeLifecycle } from './runtime-lifecycle.ts';
-import { describeNode, isRuntimeReady, type StartTime, captureStartTime } from './describe-node.ts';
-import { logStartProgress } from './start-progress.ts';
-import { nodeConditionOf } from './node-condition.ts';
-import type { SenderIdentity } from '../../kv/contract/principal.ts';
+import { captureStartTime, describeNode, isRuntimeReady, type StartTime } from './describe-node.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
-import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
-import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
+import { nodeConditionOf } from './node-condition.ts';
+import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
 import {
   directoryOf,
-  pendingDirectoryOperation,
   INITIAL_STATE,
   isConnected,
   isStopping,
   lifecycleOf,
-  nextState,
   type NodeState,
   type NodeTransition,
+  nextState,
   peersOf,
+  pendingDirectoryOperation,
 } from './node-state.ts';
+import { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import { logStartProgress } from './start-progress.ts';
 
 const WITHOUT_STATE =
   'it is replaying its log (which may require a leader), is still joining, or has been removed';

@@ -2,15 +2,15 @@ import { systemClock } from '../../base/system-clock.ts';
 import { recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
+import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { withFaults } from '../admin/faults.ts';
-import { type NodeHost } from '../runtime/host/node-host.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { createTlsHost, systemHost } from './system-host.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import { type NodeHost } from '../runtime/host/node-host.ts';
 import { findStartProblems } from './next-start.ts';
+import { RunningNode } from './node.ts';
+import { createTlsHost, systemHost } from './system-host.ts';
 
 export interface OpenOptions {
   readonly log: Logger;

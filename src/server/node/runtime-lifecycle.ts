@@ -8,24 +8,24 @@
  * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
 import type { StateMachine } from '../../kv/index.ts';
-import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
+import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
 import { isDataLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
+import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
+import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
-import type { RuntimeDeps } from './runtime-types.ts';
-import { NodeRuntime } from './node-runtime.ts';
+import type { NodeSettings } from '../config/settings.ts';
 import { rejectForwardedWrites } from '../loop/peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
-import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
-import type { NodeSettings } from '../config/settings.ts';
+import type { StateOptions } from '../maintenance/snapshots/chunks.ts';
 import { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import { type RestoredState, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
-import type { StateOptions } from '../maintenance/snapshots/chunks.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import { NodeRuntime } from './node-runtime.ts';
+import type { RuntimeDeps } from './runtime-types.ts';
 import { logStartProgress } from './start-progress.ts';
 
 /** The work of one turn while keys are sorted. The node responds to probes and peers in between. */

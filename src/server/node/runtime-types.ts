@@ -1,13 +1,13 @@
 /** What a `NodeRuntime` is given by the node and by its `RuntimeLifecycle`. */
 import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
+import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';
 import type { IncidentLog } from '../runtime/metrics/incident-log.ts';
 import type { Scheduler } from '../scheduling/scheduler.ts';
-import type { QuorateError } from '../../wire/errors.ts';
 
 /** The node as its runtimes and their `RuntimeLifecycle` see it. It outlasts each runtime. */
 export interface RuntimeDeps {

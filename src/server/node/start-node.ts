@@ -1,5 +1,8 @@
 /** Starts a node inside another application, from plain options. */
 import { inspect } from 'node:util';
+
+import type { NodeStatus } from '../../admin/status.ts';
+import { Deferred } from '../../base/deferred.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -8,13 +11,11 @@ import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
 import { resolveForHost } from '../config/host-memory.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../../base/deferred.ts';
-import type { Logger } from '../runtime/host/logger.ts';
 import type { RunningNode } from '../node/node.ts';
 import { openNode } from '../node/open-node.ts';
-import type { NodeStatus } from '../../admin/status.ts';
-import { checkLogOptions, openStderrLog } from './embedded-log.ts';
+import type { Logger } from '../runtime/host/logger.ts';
 import { bootstrapAndAwaitReady } from './bootstrap.ts';
+import { checkLogOptions, openStderrLog } from './embedded-log.ts';
 
 const INIT_OPTIONS = ['timeoutMs', 'minUptimeMs', 'access', 'signal'];
 

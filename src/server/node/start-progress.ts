@@ -1,6 +1,7 @@
 /** Logs how far a slow start has come. */
-import type { HostClock } from '../runtime/host/node-host.ts';
+
 import type { Logger } from '../runtime/host/logger.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
 
 const INTERVAL_MS = 2_000;
 

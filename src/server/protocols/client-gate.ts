@@ -13,6 +13,7 @@
  * network is listed, the client is the first address.
  */
 import type { IncomingMessage } from 'node:http';
+
 import { PROBE_ROUTES } from '../../admin/probe-routes.ts';
 import { ROUTES } from '../../admin/routes.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
@@ -21,14 +22,14 @@ import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
+import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
+import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
+import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
 import type { AuthenticationService, ClientIdentity } from '../runtime/host/listening.ts';
 import { CONSOLE_PATHS } from './http/console-files.ts';
 import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
-import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
-import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
 import { TrustedProxies } from './proxies.ts';
-import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
 
 /** These need no login. Load balancers have no credentials, and the console's page shows nothing by itself. */
 const OPEN_PATHS: ReadonlySet<string> = new Set([

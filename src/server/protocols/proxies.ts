@@ -1,6 +1,7 @@
 /** Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy (principals.ts). */
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
+
 import { unmapIpv4 } from '../../wire/names/networks.ts';
 
 type ProxiedRequest = Pick<IncomingMessage, 'headers' | 'socket'>;

@@ -2,7 +2,7 @@
  * Runs work in the lane `io` whose cost cannot be estimated, such as Node.js parsing HTTP/2 frames. The work awaits
  * `wait` before each piece. A piece is measured until the next one begins, or until all promise callbacks have run.
  */
-import type { Millis, Clock } from '../../base/clock.ts';
+import type { Clock, Millis } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { IoLane } from './io-lane.ts';
 import type { Micros } from './lane.ts';

@@ -12,7 +12,7 @@
  *   20 per second                50 ms                        2 ms
  *   250 per second or more       50 ms                        50 ms; less if the bulk principals have more weight
  */
-import type { Millis, Cancel, Clock } from '../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../base/clock.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
 
 /**

@@ -4,7 +4,7 @@
  * own turns. It also slows down principals that send too much: its budget shrinks while several principals are active,
  * and a principal with a persistent backlog is paused (bulk-client-throttle.ts).
  */
-import type { Millis, Cancel, Clock } from '../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import { BulkClientThrottle } from './bulk-client-throttle.ts';
 import { Lane, type LaneBudget, type LaneTask } from './lane.ts';

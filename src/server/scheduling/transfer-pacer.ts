@@ -8,7 +8,7 @@
  *   20 per second              94 %
  *   240 per second or more     29 %
  */
-import type { Millis, Clock } from '../../base/clock.ts';
+import type { Clock, Millis } from '../../base/clock.ts';
 
 const SLICE_MS = 8;
 /** Shorter than the delay that the receiver of a snapshot takes for a congested link (transfer-parts.ts). */

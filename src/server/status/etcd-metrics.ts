@@ -1,12 +1,13 @@
 /** The metrics that etcd's usual alerts and dashboards use. They show the node's own counters under etcd's names. */
+
+import type { NodeStatus } from '../../admin/status.ts';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
 import { memberNumberOf } from '../cluster/members/member-numbers.ts';
+import { PRESSURE_THRESHOLD_RATIO } from '../maintenance/space/heap-monitor.ts';
 import { histogramSamples, type Labels, type MetricSample } from '../runtime/metrics/exposition.ts';
 import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
-import { PRESSURE_THRESHOLD_RATIO } from '../maintenance/space/heap-monitor.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
-import type { NodeStatus } from '../../admin/status.ts';
 
 /** The names that Go gives to the status codes of gRPC, in the order of their numbers. */
 const GRPC_CODE_NAMES = [

@@ -1,7 +1,7 @@
 /** The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay stable. */
 import { SERVICE_ERROR_CODES } from '../../admin/activity.ts';
 import type { NodeStatus, TablesStatus } from '../../admin/status.ts';
-import { type MetricFamily, histogramSamples, type MetricSample } from '../runtime/metrics/exposition.ts';
+import { histogramSamples, type MetricFamily, type MetricSample } from '../runtime/metrics/exposition.ts';
 import { STAGES } from '../runtime/metrics/stage-timer.ts';
 import { etcdMetricsFrom } from './etcd-metrics.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';

@@ -2,10 +2,11 @@
  * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the etcd API all
  * use these checks. Ready means that the node serves current data, and that an operator may take down the next node.
  */
-import { membersOf } from '../../raft/members/quorum.ts';
-import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { Raft } from '../../raft/raft.ts';
+
 import type { NodeStatus } from '../../admin/status.ts';
+import { membersOf } from '../../raft/members/quorum.ts';
+import type { Raft } from '../../raft/raft.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { canRemainNonVoter } from '../../wire/names/registrations.ts';
 import { probeFailure } from './phases.ts';
 

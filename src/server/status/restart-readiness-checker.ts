@@ -1,8 +1,9 @@
 /** Runs the checks of the next start (node/next-start.ts) one at a time, and only while clients ask for their result. */
-import type { Millis } from '../../base/clock.ts';
+
 import type { StartProblem } from '../../admin/status.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import type { Millis } from '../../base/clock.ts';
 import { Deferred } from '../../base/deferred.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 
 type Problems = readonly StartProblem[];

@@ -7,13 +7,13 @@ import { tokenIdOf } from '../../kv/access/credentials.ts';
 import type { LogIndex } from '../../raft/index.ts';
 import { hashToken } from '../../server/access/authentication/tokens.ts';
 import type { AuthenticationService, Caller } from '../../server/runtime/host/listening.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
@@ -23,7 +23,7 @@ import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
 import { type ClientContext, ClientHost } from '../workload/recording/simulated-client.ts';
 import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../workload/requests/operations.ts';
-import { type AccessInvariants, ACCESS_TEST_KEYS, type ObservedLogin } from './access-invariants.ts';
+import { ACCESS_TEST_KEYS, type AccessInvariants, type ObservedLogin } from './access-invariants.ts';
 
 export const PUT_DEFAULTS = { type: 'put', conditions: [], returnPrevious: false } as const;
 

@@ -15,7 +15,7 @@ import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
 import { AccessClient, type AccessClientDeps, PUT_DEFAULTS } from './access-client.ts';
-import { AccessInvariants, ACCESS_TEST_KEYS } from './access-invariants.ts';
+import { ACCESS_TEST_KEYS, AccessInvariants } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
 /** Without TLS, the rules need an administrator with a password. No password has this hash. */

@@ -2,16 +2,17 @@
  * A simulated client that increments one counter and determines the outcome of every increment. It retries an increment
  * that was not applied. If the outcome is unknown, it sends `resolve` requests until the cluster reports the outcome.
  */
-import type { EngineDriver } from '../../client/requests/driver.ts';
-import type { ResponseMessage } from '../../client/engine/state/request.ts';
+
+import type { RequestPayload } from '../../client/engine/rules/request-payload.ts';
 import { resolvePayload } from '../../client/engine/rules/request-payload.ts';
+import type { ResponseMessage } from '../../client/engine/state/request.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import { parseWriteId } from '../../client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RequestPayload } from '../../client/engine/rules/request-payload.ts';
+import type { RandomStream } from '../kernel/random.ts';
 
 export const COUNTER_KEY: Uint8Array = Buffer.from('counter');
 /**

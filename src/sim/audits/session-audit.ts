@@ -6,26 +6,27 @@
  *   requested   1   2   3        the response to 2 is lost, and 2 is sent again to another node
  *   the log     1   2   2   3    the responses are 1, 2, 2, 3
  */
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { decodeEnvelope } from '../../wire/log/envelope.ts';
+
 import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { Invariants } from '../invariants/all-invariants.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
-import { Invariants } from '../invariants/all-invariants.ts';
-import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { Observation } from '../invariants/model/invariant.ts';
 import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
-import { SimulatedNode } from '../node/simulated-node.ts';
 import type { SimulationContext } from '../node/simulated-node.ts';
+import { SimulatedNode } from '../node/simulated-node.ts';
 import { CommittedArchive } from '../swarm/checks/committed-archive.ts';
 import { generatePlan } from '../swarm/plan/generate-plan.ts';
 import { hostsOf, nodeSettingsOf } from '../swarm/plan/node-settings.ts';
 import { ClientHost, simulatedDriver } from '../workload/recording/simulated-client.ts';
-import { CountingClient } from './counting-client.ts';
 import type { IncrementCounts } from './counting-client.ts';
+import { CountingClient } from './counting-client.ts';
 
 export interface SessionAuditOptions {
   readonly seed: number;

@@ -1,5 +1,5 @@
 /** Measures the share of CPU time of each source directory over all seeds, with V8's sampling profiler. */
-import { Session, type Profiler } from 'node:inspector/promises';
+import { type Profiler, Session } from 'node:inspector/promises';
 
 export interface DirectoryCpuShare {
   readonly dir: string;

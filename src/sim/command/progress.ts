@@ -1,6 +1,7 @@
 /** Shows the progress: on a terminal as one line that is overwritten, elsewhere as an occasional line. */
-import type { RunTotals } from '../index.ts';
+
 import type { OutputStream } from '../../cli/terminal/io.ts';
+import type { RunTotals } from '../index.ts';
 
 const LINE_INTERVAL_MS = 10_000;
 const CLEAR_LINE = '\r\u001b[K';

@@ -2,21 +2,22 @@
  * `npm run sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
  */
 import { randomInt } from 'node:crypto';
-import { invalidArgumentError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
-import { generatePlan, runPlan, RunTotals, withFaults } from '../index.ts';
-import type { RunPlan, PlanOptions } from '../index.ts';
+
 import { createOutput } from '../../cli/command/client-flags.ts';
 import { EXIT, type ExitCode } from '../../cli/terminal/exit-codes.ts';
 import type { Io } from '../../cli/terminal/io.ts';
 import type { Output } from '../../cli/terminal/output.ts';
 import { StopSignals } from '../../cli/terminal/stop-signals.ts';
-import { toViolationJson, formatViolation, minimizeFailure, replayCommand } from './violation-report.ts';
-import { parseFaultKinds } from './fault-names.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import type { PlanOptions, RunPlan } from '../index.ts';
+import { generatePlan, RunTotals, runPlan, withFaults } from '../index.ts';
 import { CpuProfile } from './cpu-profile.ts';
-import { ProgressPrinter } from './progress.ts';
-import { toSummaryJson, formatSummary } from './summary.ts';
+import { parseFaultKinds } from './fault-names.ts';
 import type { SimFlags } from './flags.ts';
+import { ProgressPrinter } from './progress.ts';
+import { formatSummary, toSummaryJson } from './summary.ts';
+import { formatViolation, minimizeFailure, replayCommand, toViolationJson } from './violation-report.ts';
 
 const DEFAULT_SEEDS = 10;
 const DEFAULT_MINUTES = 2;

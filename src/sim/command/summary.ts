@@ -1,8 +1,9 @@
 /** Formats the summary that `npm run sim` prints after the last seed. */
-import type { RunTotals } from '../index.ts';
+
 import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
-import { toCliFaultName } from './fault-names.ts';
+import type { RunTotals } from '../index.ts';
 import type { DirectoryCpuShare } from './cpu-profile.ts';
+import { toCliFaultName } from './fault-names.ts';
 
 export interface SimSummary {
   readonly firstSeed: number;

@@ -1,17 +1,18 @@
 /** Reports a simulation seed that violated an invariant, together with the faults that cause the violation. */
+
+import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import {
   failureSignature,
   InvariantViolation,
   minimize,
-  runPlan,
-  withFaults,
-  type ScheduledFault,
   type RunPlan,
+  runPlan,
+  type ScheduledFault,
+  withFaults,
 } from '../index.ts';
-import type { SimFlags } from './flags.ts';
-import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import type { SimFlags } from './flags.ts';
 
 /** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
 const MAX_MINIMIZE_RUNS = 40;

@@ -3,9 +3,10 @@
  * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
  * read return a wrong value.
  */
-import { snapshotIdFromFileName } from '../../storage/snapshots/manifest.ts';
+
 import { decodeStateRecord } from '../../storage/log/log-records.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts';
+import { snapshotIdFromFileName } from '../../storage/snapshots/manifest.ts';
 import type { DiskDevice } from './device.ts';
 import type { DiskChange } from './image.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';

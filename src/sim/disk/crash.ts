@@ -7,9 +7,10 @@
  *   in progress                     kept or lost at random    kept or lost at random; a file may be torn
  *   acknowledged, but never stored  lost                      lost
  */
-import { type DiskDevice, type WriteOutcome, SECTOR_BYTES } from './device.ts';
-import type { DiskChange } from './image.ts';
+
 import { temporaryName } from '../../storage/directory/directory-inspection.ts';
+import { type DiskDevice, SECTOR_BYTES, type WriteOutcome } from './device.ts';
+import type { DiskChange } from './image.ts';
 
 export type TerminationKind = 'exit' | 'power cut';
 

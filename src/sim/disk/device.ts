@@ -1,17 +1,18 @@
 /** The simulated storage device of one node: its stored data and its faults. It outlives the node's processes. */
+
+import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 import type { RandomSource } from '../kernel/random.ts';
 import {
-  DiskRandomStreams,
-  type DiskFaults,
-  randomDurationMs,
   DiskFaultCounts,
+  type DiskFaults,
+  DiskRandomStreams,
   HEALTHY_DISK,
+  randomDurationMs,
   systemError,
 } from './faults.ts';
 import { type DiskChange, DiskImage } from './image.ts';
 import { UndoJournal } from './journal.ts';
 import { keyText } from './ordered-records.ts';
-import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 
 /** What will happen to a disk write. It is drawn at random when the write begins. */
 export type WriteOutcome =

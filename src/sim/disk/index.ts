@@ -1,10 +1,10 @@
-export type { TerminationKind } from './crash.ts';
 export type { Corruption } from './corruption.ts';
+export type { TerminationKind } from './crash.ts';
 export {
-  type DiskFaults,
   DISK_FAULT_KINDS,
   type DiskFaultCounts,
   type DiskFaultKind,
+  type DiskFaults,
   HEALTHY_DISK,
   type LatencyRange,
 } from './faults.ts';

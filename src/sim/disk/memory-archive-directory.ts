@@ -1,7 +1,7 @@
 /** An archive directory in memory, whose writes can be torn. */
 import type {
-  ArchivedSnapshot,
   ArchiveDirectory,
+  ArchivedSnapshot,
   FileStamp,
 } from '../../server/restore/archive/archive-directory.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';

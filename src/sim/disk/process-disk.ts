@@ -2,14 +2,9 @@
  * The simulated disk as one process sees it. Every operation completes asynchronously, in a later simulation event. If
  * the process exits or crashes, its pending operations never complete.
  */
-import type {
-  Disk,
-  FileEngine,
-  KeyValueEngine,
-  LogDirectoryStatus,
-  OpenEngineOptions,
-  DirectoryHandle,
-} from '../../storage/index.ts';
+
+import { corruptError, directoryLockedError } from '../../storage/contract/errors.ts';
+import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
 import {
   LOG_DIRECTORY,
   LOST_DIRECTORY,
@@ -17,8 +12,14 @@ import {
   UNFINISHED_LOST_DIRECTORY,
 } from '../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
-import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
-import { corruptError, directoryLockedError } from '../../storage/contract/errors.ts';
+import type {
+  DirectoryHandle,
+  Disk,
+  FileEngine,
+  KeyValueEngine,
+  LogDirectoryStatus,
+  OpenEngineOptions,
+} from '../../storage/index.ts';
 import { snapshotIdFromFileName } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import { applyCrashToDisk, type InFlightWrite, type TerminationKind } from './crash.ts';

@@ -7,15 +7,16 @@
  *   disk.corruption(…)                      // or disk.restore(…)
  *   process = disk.attach(kernel)       // the next process starts
  */
-import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomSource } from '../kernel/random.ts';
+
 import type { MemberId } from '../../raft/index.ts';
 import { filterLostDirectories } from '../../storage/directory/directory-inspection.ts';
+import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from '../../storage/directory/identity.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
+import type { Kernel } from '../kernel/kernel.ts';
+import type { RandomSource } from '../kernel/random.ts';
 import { type Corruption, endsInHardState, endsInUnrecordedEntries, injectCorruption } from './corruption.ts';
 import { DiskDevice } from './device.ts';
-import type { DiskFaults, DiskFaultCounts } from './faults.ts';
+import type { DiskFaultCounts, DiskFaults } from './faults.ts';
 import type { DiskImage } from './image.ts';
 import { ProcessDisk } from './process-disk.ts';
 

@@ -1,7 +1,8 @@
 /** The log's database as a process sees it, with LevelDB's behavior on a failing disk. */
-import { takeUpToBytes } from '../../storage/index.ts';
-import type { EngineBatch, EngineRecord, KeyValueEngine } from '../../storage/index.ts';
+
 import { ioError } from '../../storage/contract/errors.ts';
+import type { EngineBatch, EngineRecord, KeyValueEngine } from '../../storage/index.ts';
+import { takeUpToBytes } from '../../storage/index.ts';
 import type { DiskDevice, WriteOutcome } from './device.ts';
 import type { DiskChange } from './image.ts';
 

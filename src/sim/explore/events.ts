@@ -1,10 +1,10 @@
-import { describeMessage } from '../../raft/index.ts';
 import type { MemberId } from '../../raft/index.ts';
+import { describeMessage } from '../../raft/index.ts';
 import { isVoter } from '../../raft/members/quorum.ts';
+import { EVENT_BUDGETS, type EventBudget } from './bounds.ts';
+import type { ExploredClusterEvent, ExploredNodeEvent, GlobalState, NodeState } from './states.ts';
 import type { Topology } from './topology.ts';
 import type { TransitionTable } from './transition-table.ts';
-import { EVENT_BUDGETS, type EventBudget } from './bounds.ts';
-import type { ExploredClusterEvent, GlobalState, ExploredNodeEvent, NodeState } from './states.ts';
 
 /**
  * A node's transition table is keyed by a number for each event. A message delivery uses the message's id, which is

@@ -1,14 +1,12 @@
+import { EVENT_BUDGETS, type ExplorationBounds } from './bounds.ts';
 import { Coverage, type CoverageCounts } from './coverage.ts';
+import { describeEvent, enabledEvents } from './events.ts';
+import { checkCommit, checkElection, checkLogMatching, EMPTY_HISTORY } from './invariants.ts';
 import { runSetup } from './setup.ts';
+import type { ExploredClusterEvent, GlobalState, NodeState, NodeTransition } from './states.ts';
+import { SymmetryReducer } from './symmetry.ts';
 import { Topology } from './topology.ts';
 import { TransitionTable } from './transition-table.ts';
-import type { NodeState, NodeTransition } from './states.ts';
-import { EVENT_BUDGETS, type ExplorationBounds } from './bounds.ts';
-import { enabledEvents, describeEvent } from './events.ts';
-import type { ExploredClusterEvent } from './states.ts';
-import type { GlobalState } from './states.ts';
-import { checkLogMatching, checkCommit, checkElection, EMPTY_HISTORY } from './invariants.ts';
-import { SymmetryReducer } from './symmetry.ts';
 
 export interface StopConditions {
   /** The maximum number of states to explore. */

@@ -1,24 +1,24 @@
+import { termRunFrom } from '../../raft/contract/entry.ts';
+import { HEALTHY } from '../../raft/contract/message.ts';
 import type {
   DurableState,
   Entry,
   LogFetch,
-  RaftInput,
+  LogPosition,
+  LogWrite,
+  MemberId,
   Membership,
   Message,
-  MemberId,
-  RaftOutput,
-  LogPosition,
+  RaftInput,
   RaftOptions,
+  RaftOutput,
   RaftResult,
   TermRun,
-  LogWrite,
 } from '../../raft/index.ts';
-import { HEALTHY } from '../../raft/contract/message.ts';
-import { termRunFrom } from '../../raft/contract/entry.ts';
-import { votersOf } from '../../raft/members/quorum.ts';
 import { Raft } from '../../raft/index.ts';
+import { votersOf } from '../../raft/members/quorum.ts';
 import { assertInvariant, checkRead } from './invariants.ts';
-import { type ExploredDisk, EMPTY_DISK, type ExploredNodeEvent } from './states.ts';
+import { EMPTY_DISK, type ExploredDisk, type ExploredNodeEvent } from './states.ts';
 
 const ELECTION_TIMEOUT_MS = 100;
 const MAX_WAKES = 8;

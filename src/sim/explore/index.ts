@@ -1,3 +1,3 @@
 export type { ExplorationBounds } from './bounds.ts';
-export { explore, type Counterexample, type ExplorationReport, type StopConditions } from './explore.ts';
-export { SCENARIOS, type ExplorationScenario } from './scenarios.ts';
+export { type Counterexample, type ExplorationReport, explore, type StopConditions } from './explore.ts';
+export { type ExplorationScenario, SCENARIOS } from './scenarios.ts';

@@ -1,5 +1,5 @@
 /** The types of the state-space exploration: node states, cluster states, and the events that change them. */
-import type { Entry, HardState, MemberId, Membership, Message, LogPosition } from '../../raft/index.ts';
+import type { Entry, HardState, LogPosition, MemberId, Membership, Message } from '../../raft/index.ts';
 import type { EventBudget } from './bounds.ts';
 
 /** An event that can happen to one node. */

@@ -1,6 +1,6 @@
 import type { MemberId } from '../../raft/index.ts';
-import type { TransitionTable } from './transition-table.ts';
 import type { GlobalState } from './states.ts';
+import type { TransitionTable } from './transition-table.ts';
 
 /**
  * Symmetry reduction: gives the same key to cluster states that differ only in the names of nodes. The key is the

@@ -1,14 +1,14 @@
 import type { MemberId, Membership, Message } from '../../raft/index.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { ExploredNode, entryLabel } from './explored-node.ts';
 import { checkDurableBeforeSend } from './invariants.ts';
 import {
-  type NodeTransition,
-  type ExploredDisk,
   EMPTY_DISK,
+  type ExploredDisk,
   type ExploredNodeEvent,
   type NodeState,
+  type NodeTransition,
 } from './states.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /**
  * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be cloned, but

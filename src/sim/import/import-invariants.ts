@@ -1,5 +1,6 @@
 /** Follows the committed log with the reference model, and checks the nodes' states and responses against it. */
 import { isDeepStrictEqual } from 'node:util';
+
 import type { KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Entry, LogIndex, MemberId } from '../../raft/index.ts';

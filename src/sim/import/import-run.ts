@@ -18,12 +18,12 @@ import {
   withRecord,
 } from '../model/state.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
+import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { httpTranslator } from '../workload/adapters/http.ts';
 import { NodeCaller } from '../workload/adapters/node-caller.ts';
-import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, getQuery } from '../workload/requests/keys.ts';
-import { ImportInvariants, IMPORT_TEST_KEYS } from './import-invariants.ts';
+import { IMPORT_TEST_KEYS, ImportInvariants } from './import-invariants.ts';
 
 const LEASES = [-1n, 1n << 20n, (1n << 63n) - 1n];
 /** Far shorter than an import, during which no lease may expire. */

@@ -1,30 +1,30 @@
 import type { MemberId } from '../../raft/index.ts';
-import { AppliedInOrder } from './raft/applied-in-order.ts';
-import { CaughtUpVoters } from './raft/caught-up-voters.ts';
-import { CommitHistory } from './model/commit-history.ts';
-import { CommitsOwnTerm } from './raft/commits-own-term.ts';
-import { CommittedOnQuorum } from './raft/committed-on-quorum.ts';
+import { ClusterIdDurability } from './disks/cluster-id-durability.ts';
 import { Durability } from './disks/durability.ts';
-import { ElectionSafety } from './raft/election-safety.ts';
-import { DigestConsistency } from './service/digest-consistency.ts';
+import { FsyncBeforeSend } from './disks/fsync-before-send.ts';
+import { LogReadsMatchWrites } from './disks/log-reads-match-writes.ts';
+import { CommitHistory } from './model/commit-history.ts';
 import {
   type Invariant,
   InvariantViolation,
   type Observation,
   type ObservationType,
 } from './model/invariant.ts';
-import { ClusterIdDurability } from './disks/cluster-id-durability.ts';
+import { PayloadHashes } from './model/payload-hash.ts';
+import { ShadowLogs } from './model/shadow-logs.ts';
+import { AppliedInOrder } from './raft/applied-in-order.ts';
+import { CaughtUpVoters } from './raft/caught-up-voters.ts';
+import { CommitsOwnTerm } from './raft/commits-own-term.ts';
+import { CommittedOnQuorum } from './raft/committed-on-quorum.ts';
+import { ElectionRestriction } from './raft/election-restriction.ts';
+import { ElectionSafety } from './raft/election-safety.ts';
 import { LeaderAppendOnly } from './raft/leader-append-only.ts';
 import { LeaderCompleteness } from './raft/leader-completeness.ts';
 import { LogMatching } from './raft/log-matching.ts';
 import { MessageBudget, type MessageBudgetOptions } from './raft/message-budget.ts';
 import { MonotonicState } from './raft/monotonic-state.ts';
-import { PayloadHashes } from './model/payload-hash.ts';
-import { FsyncBeforeSend } from './disks/fsync-before-send.ts';
-import { LogReadsMatchWrites } from './disks/log-reads-match-writes.ts';
-import { ShadowLogs } from './model/shadow-logs.ts';
 import { StateMachineSafety } from './raft/state-machine-safety.ts';
-import { ElectionRestriction } from './raft/election-restriction.ts';
+import { DigestConsistency } from './service/digest-consistency.ts';
 
 /**
  * The data that several invariant checks share. `Invariants.observe` updates it with each node event before the checks

@@ -8,18 +8,18 @@
  * cluster time. The replay checker (replay/) covers those.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
-import { flattenTxn } from '../model/txn.ts';
-import { validateHistory } from './history/validate.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
+import { flattenTxn } from '../model/txn.ts';
 import { describeOperation, formatHistoryTime } from './history/describe.ts';
-import { NOT_RECORDED } from './history/history.ts';
 import type { ClientOperation, History } from './history/history.ts';
+import { NOT_RECORDED } from './history/history.ts';
+import { validateHistory } from './history/validate.ts';
 import { leaseGrantedBy, syntheticLeaseRevokes } from './lease-ends.ts';
 import { storeCall, storeModel } from './models/store.ts';
-import { partition } from './partition.ts';
 import type { Partition } from './partition.ts';
+import { partition } from './partition.ts';
+import type { DeadEnd, SearchBudget } from './search.ts';
 import { searchLinearization } from './search.ts';
-import type { SearchBudget, DeadEnd } from './search.ts';
 
 export type BlackBoxVerdict =
   | { readonly type: 'legal' }

@@ -7,13 +7,13 @@
  * could notice. An example is a lost write that was never read.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
-import { checkBlackBox } from './black-box.ts';
 import type { BlackBoxOptions, BlackBoxVerdict } from './black-box.ts';
+import { checkBlackBox } from './black-box.ts';
 import type { ClientOperation, CommittedLog, History } from './history/history.ts';
-import { resolveUnknownWrites } from './resolve-unknown-writes.ts';
-import { positionOfRead } from './replay/replay-log.ts';
-import { checkReplay } from './replay/check-replay.ts';
 import type { ReplayOptions, ReplayVerdict } from './replay/check-replay.ts';
+import { checkReplay } from './replay/check-replay.ts';
+import { positionOfRead } from './replay/replay-log.ts';
+import { resolveUnknownWrites } from './resolve-unknown-writes.ts';
 
 export interface LinearizabilityResult {
   /** Only `legal` is a pass. `unknown` means that the search gave up, `contradiction` that the checkers disagree. */

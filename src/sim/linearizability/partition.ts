@@ -5,14 +5,14 @@
  * the same lease are also in one group, because the lease's expiry deletes them together.
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation-and-query-types.ts';
-import { touchedRangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { touchedKeysOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+import { QUEUE_MODELS } from '../model/queues.ts';
 import { SESSION_MODELS } from '../model/sessions.ts';
-import { bytesToText, NO_LEASE, prefixSpan, toKeySpan } from '../model/state.ts';
 import type { KeySpan } from '../model/state.ts';
+import { bytesToText, NO_LEASE, prefixSpan, toKeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { throwNotModeled } from './history/not-modeled.ts';
 import { attachedLeases, leaseGrantedBy } from './lease-ends.ts';
-import { QUEUE_MODELS } from '../model/queues.ts';
 
 export interface Partition {
   /** The sorted keys that the operations name singly. May be empty, for example for a scan of an unused range. */

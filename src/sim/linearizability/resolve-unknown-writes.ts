@@ -8,7 +8,7 @@
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
-import { syntheticLeaseRevoke, collectLeaseUsage } from './lease-ends.ts';
+import { collectLeaseUsage, syntheticLeaseRevoke } from './lease-ends.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';
 import type { LeaseTermination } from './replay/replay-log.ts';
 import type { ReplayedRequest } from './replay/replayed-request.ts';

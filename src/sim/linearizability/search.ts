@@ -7,10 +7,11 @@
  * The order in which candidates are tried affects only the running time. With a good hint, such as the position in the
  * committed log, a legal history needs almost no backtracking, even with many concurrent calls.
  */
-import { ExactVisitedCache, HashedVisitedCache } from './visited.ts';
-import type { VisitedCache } from './visited.ts';
+
 import type { Model, TimedCall } from './models/model.ts';
 import { Timeline } from './timeline.ts';
+import type { VisitedCache } from './visited.ts';
+import { ExactVisitedCache, HashedVisitedCache } from './visited.ts';
 
 /** The number of search steps left, which several searches may share. At 0 a search gives up with `unknown`. */
 export interface SearchBudget {

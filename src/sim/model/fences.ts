@@ -9,10 +9,10 @@ import type {
   StepFailure,
   WriteOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { OperationModels, StepContext } from './operation-model.ts';
 import { compareRevision } from './reads.ts';
-import type { StepContext, OperationModels } from './operation-model.ts';
-import { bytesToText, spanContainsKey, nextRevision, prefixSpan, toKeySpan, textToBytes } from './state.ts';
 import type { KeySpan, ModelState } from './state.ts';
+import { bytesToText, nextRevision, prefixSpan, spanContainsKey, textToBytes, toKeySpan } from './state.ts';
 
 export const FENCE_MODELS: OperationModels<FenceOperation['type']> = {
   fenceSet: {

@@ -1,9 +1,9 @@
 /** Imports in the reference model. */
 import type { ImportName } from '../../ops/index.ts';
-import type { OperationModels } from './operation-model.ts';
 import { recordsByLease, withLease } from './leases.ts';
-import { bytesToText, EMPTY_STATE, NO_LEASE } from './state.ts';
+import type { OperationModels } from './operation-model.ts';
 import type { ModelState } from './state.ts';
+import { bytesToText, EMPTY_STATE, NO_LEASE } from './state.ts';
 
 /** The model does not know the reasons. */
 const REJECTED = { code: 'IMPORT_REJECTED', reason: '' } as const;

@@ -1,10 +1,10 @@
 /** Leases in the reference model. A lease outlives its deadline until a `leaseExpire` operation names it. */
 import type { KvRecord, LeaseOperation } from '../../kv/contract/operation-and-query-types.ts';
-import { idFromLogPosition } from './operation-model.ts';
 import type { OperationModels } from './operation-model.ts';
-import { NO_LEASE } from './state.ts';
-import type { ModelState } from './state.ts';
+import { idFromLogPosition } from './operation-model.ts';
 import { withoutExpiredRecords } from './queue-draft.ts';
+import type { ModelState } from './state.ts';
+import { NO_LEASE } from './state.ts';
 
 export const LEASE_MODELS: OperationModels<LeaseOperation['type']> = {
   leaseGrant: {

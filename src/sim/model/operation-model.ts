@@ -1,18 +1,19 @@
 /** The form of a row in the table of operations (operations.ts), and the inputs of its functions. */
-import type { Principal } from '../../kv/contract/principal.ts';
+
 import type {
   Bytes,
   Compare,
   Condition,
   Failure,
-  KeyRange,
-  KvRecord,
   HistoricalQuery,
   HistoricalResult,
+  KeyRange,
+  KvRecord,
   OperationResponse,
   StepFailure,
   WriteOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { OperationOf, OpName, ResponseOf, WriteName } from '../../ops/index.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { ModelSession, ModelState } from './state.ts';

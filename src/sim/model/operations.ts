@@ -6,7 +6,7 @@
  * from the row and from the operation's description in src/ops. Write `step` from that description, not from the
  * handler in src/kv, so that the two do not share mistakes.
  */
-import { expiryWeight } from '../../ops/queues.ts';
+
 import type {
   Bytes,
   Condition,
@@ -15,34 +15,35 @@ import type {
   Operation,
   WriteOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { isWrite } from '../../ops/index.ts';
 import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
+import { isWrite } from '../../ops/index.ts';
+import { expiryWeight } from '../../ops/queues.ts';
 import { checkFence, FENCE_MODELS, withSequentialKey } from './fences.ts';
 import { IMPORT_MODELS, isImporting } from './imports.ts';
 import { LEASE_MODELS } from './leases.ts';
-import { meetsConditions } from './reads.ts';
 import type {
-  StepContext,
-  WriteGenerator,
-  StepOutcome,
   OperationModelResult,
   OperationModels,
   RandomWriteInputs,
+  StepContext,
+  StepOutcome,
+  WriteGenerator,
 } from './operation-model.ts';
+import { withoutExpiredRecords } from './queue-draft.ts';
+import { QUEUE_MODELS } from './queues.ts';
+import { meetsConditions } from './reads.ts';
 import { SESSION_MODELS } from './sessions.ts';
+import type { ModelState } from './state.ts';
 import {
   bytesToText,
   findRecord,
-  recordsInRange,
   NO_LEASE,
+  recordsInRange,
   textToBytes,
   withoutRecords,
   withRecord,
 } from './state.ts';
-import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
-import { withoutExpiredRecords } from './queue-draft.ts';
-import { QUEUE_MODELS } from './queues.ts';
 
 const MODEL: OperationModels<OpName> = {
   // The rules have a check of their own, and change no key.

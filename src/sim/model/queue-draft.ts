@@ -17,8 +17,8 @@ import type { Bytes, KvRecord } from '../../ops/records.ts';
 import {
   bytesToText,
   type ModelState,
-  nextRevision,
   NO_LEASE,
+  nextRevision,
   prefixSpan,
   textToBytes,
   withoutRecords,

@@ -13,7 +13,7 @@ import type { KvRecord } from '../../ops/records.ts';
 import { recordsByLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
 import { jsonBytes, QueueDraft, utf8Text } from './queue-draft.ts';
-import { bytesToText, nextRevision, NO_LEASE, textToBytes } from './state.ts';
+import { bytesToText, NO_LEASE, nextRevision, textToBytes } from './state.ts';
 
 type Take = OperationOf<'queueTake'>;
 

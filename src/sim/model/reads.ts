@@ -4,17 +4,17 @@ import type {
   Condition,
   GetQuery,
   GetResult,
-  KvRecord,
   HistoricalQuery,
   HistoricalResult,
+  KvRecord,
   ScanQuery,
   ScanResult,
   StepFailure,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { RevisionField, StepContext } from './operation-model.ts';
 import { UNKNOWN } from './operation-model.ts';
-import type { StepContext, RevisionField } from './operation-model.ts';
-import { bytesToText, findRecord, recordsInRange, recordsAt } from './state.ts';
-import type { RecordMap, ModelState } from './state.ts';
+import type { ModelState, RecordMap } from './state.ts';
+import { bytesToText, findRecord, recordsAt, recordsInRange } from './state.ts';
 
 export interface PageSize {
   readonly maxRecords: number;

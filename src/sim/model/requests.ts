@@ -1,8 +1,8 @@
 /** Applies a request of the log to the reference model. A request with a session takes effect at most once. */
 import type { Failure, Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../kv/contract/request.ts';
-import { failureOutcome, step } from './operations.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';
+import { failureOutcome, step } from './operations.ts';
 import { ownedSession, SESSION_MODELS, storedResponse, withResponse, withSession } from './sessions.ts';
 import type { ModelSession, ModelState } from './state.ts';
 

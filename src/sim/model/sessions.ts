@@ -1,12 +1,13 @@
 /** Sessions in the reference model. requests.ts uses them to deduplicate requests. */
-import type { Principal } from '../../kv/contract/principal.ts';
+
 import type {
   OperationResponse,
   SessionFailure,
   SessionOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { idFromLogPosition } from './operation-model.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { OperationModels } from './operation-model.ts';
+import { idFromLogPosition } from './operation-model.ts';
 import type { ModelSession, ModelState } from './state.ts';
 
 export const SESSION_MODELS: OperationModels<SessionOperation['type']> = {

@@ -1,5 +1,5 @@
 /** The state of the reference model, and the functions that read and change its records. A state is immutable. */
-import type { Principal } from '../../kv/contract/principal.ts';
+
 import type {
   Bytes,
   KeyRange,
@@ -7,6 +7,7 @@ import type {
   OperationResponse,
   Revision,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { ImportProgress } from '../../kv/contract/state-row.ts';
 import { SortedMap } from './sorted-map.ts';
 

@@ -12,11 +12,11 @@ import type {
   TxnStep,
   WriteOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { writeTargetOf, withSequentialKey } from './fences.ts';
-import { evaluateCompare, read, readHistorical } from './reads.ts';
+import { withSequentialKey, writeTargetOf } from './fences.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';
-import { spanContainsKey, toKeySpan } from './state.ts';
+import { evaluateCompare, read, readHistorical } from './reads.ts';
 import type { ModelState } from './state.ts';
+import { spanContainsKey, toKeySpan } from './state.ts';
 
 type ApplyWrite = (
   state: ModelState,

@@ -15,12 +15,12 @@ import { PerNode } from '../invariants/model/per-node.ts';
 import { ShadowLogs } from '../invariants/model/shadow-logs.ts';
 import {
   describeApplied,
-  formatPosition,
+  describeDiskWrite,
   describeReceived,
-  isHeartbeat,
   describeSent,
   describeVote,
-  describeDiskWrite,
+  formatPosition,
+  isHeartbeat,
 } from './trace-texts.ts';
 
 /** Matches the zero padding in a member id (name#directory id), so that the trace can shorten the id to `n3#2`. */

@@ -1,4 +1,4 @@
-import type { Entry, LogIndex, MemberId, Message, LogPosition, LogWrite } from '../../raft/index.ts';
+import type { Entry, LogIndex, LogPosition, LogWrite, MemberId, Message } from '../../raft/index.ts';
 import type { NodeShadow } from '../invariants/model/shadow-logs.ts';
 
 /**

@@ -6,17 +6,18 @@
  * - When a process is killed, its host closes its connections, and the other side notices after a delay.
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
+
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { TraceHash } from '../kernel/trace-hash.ts';
 import { WriteDuplicator } from './duplicate-writes.ts';
-import { MessageFaultInjector } from './message-faults.ts';
 import type { HostProcess } from './host-process.ts';
-import { SimulatedSocket } from './simulated-socket.ts';
-import type { Delivery, SocketNetwork } from './simulated-socket.ts';
+import { MessageFaultInjector } from './message-faults.ts';
 import type { DuplicateRate, NetworkConditions } from './network-conditions.ts';
+import type { Delivery, SocketNetwork } from './simulated-socket.ts';
+import { SimulatedSocket } from './simulated-socket.ts';
 
 export interface ListeningPort {
   readonly owner: HostProcess;

@@ -8,9 +8,9 @@ import type { LogWrite } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Kernel } from '../kernel/kernel.ts';
-import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
 import { LOG_READS_MATCH_WRITES } from '../invariants/disks/log-reads-match-writes.ts';
+import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
+import type { Kernel } from '../kernel/kernel.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;

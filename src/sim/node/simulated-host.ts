@@ -1,34 +1,35 @@
 /** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
-import type { RaftOutput } from '../../raft/contract/io.ts';
+
 import type { StateLimits } from '../../kv/cost/limits.ts';
+import type { RaftOutput } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { memberId } from '../../wire/names/member-id.ts';
 import type { RuntimeTuning } from '../../server/config/runtime-tuning.ts';
-import type {
-  LoopObserver,
-  NodeDirectory,
-  NodeHost,
-  ScrubSchedule,
-} from '../../server/runtime/host/node-host.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { type LogStore, openDataDirectory } from '../../storage/index.ts';
-import { addressPrincipal } from '../../wire/names/principals.ts';
-import type { VersionRange } from '../../wire/versions.ts';
-import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
-import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomStream } from '../kernel/random.ts';
-import type { Observation } from '../invariants/model/invariant.ts';
-import type { Network } from '../network/network.ts';
-import type { SimulatedSocket } from '../network/simulated-socket.ts';
-import type { SimulatedProcess } from './simulated-process.ts';
-import { observedLog, readRecoveredEntries } from './observed-log.ts';
 import type {
   AuthenticationService,
   BoundListeners,
   Caller,
   NodeHandlers,
 } from '../../server/runtime/host/listening.ts';
+import type {
+  LoopObserver,
+  NodeDirectory,
+  NodeHost,
+  ScrubSchedule,
+} from '../../server/runtime/host/node-host.ts';
+import { type LogStore, openDataDirectory } from '../../storage/index.ts';
+import { memberId } from '../../wire/names/member-id.ts';
+import { addressPrincipal } from '../../wire/names/principals.ts';
+import type { VersionRange } from '../../wire/versions.ts';
+import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
 import type { LoopContract } from '../invariants/service/loop-contract.ts';
+import type { Kernel } from '../kernel/kernel.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { Network } from '../network/network.ts';
+import type { SimulatedSocket } from '../network/simulated-socket.ts';
+import { observedLog, readRecoveredEntries } from './observed-log.ts';
+import type { SimulatedProcess } from './simulated-process.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {

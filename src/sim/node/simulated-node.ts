@@ -2,28 +2,29 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import { describeMemberChange } from '../../server/cluster/members/member-change-plans.ts';
-import type { MemberChange } from '../../wire/messages/member-change.ts';
+
+import type { MemberId } from '../../raft/contract/types.ts';
 import type { InitOptions } from '../../server/cluster/bootstrap/init-requests.ts';
+import { describeMemberChange } from '../../server/cluster/members/member-change-plans.ts';
+import type { NodeSettings } from '../../server/config/settings.ts';
 import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
+import type { AuthenticationService, NodeHandlers } from '../../server/runtime/host/listening.ts';
 import type { Logger } from '../../server/runtime/host/logger.ts';
-import type { NodeSettings } from '../../server/config/settings.ts';
-import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { SimulatedDisk } from '../disk/index.ts';
 import type { DiskWriteStage, ProcessDisk } from '../disk/index.ts';
+import { SimulatedDisk } from '../disk/index.ts';
+import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
+import { LoopContract } from '../invariants/service/loop-contract.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
-import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
-import { SimulatedProcess } from './simulated-process.ts';
-import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
-import type { AuthenticationService, NodeHandlers } from '../../server/runtime/host/listening.ts';
-import { LoopContract } from '../invariants/service/loop-contract.ts';
+import { createLoopObserver, incarnationAt, simulatedHost } from './simulated-host.ts';
+import { SimulatedProcess } from './simulated-process.ts';
 
 const MEMBER_CHANGE_TIMEOUT_MS = 1_000;
 

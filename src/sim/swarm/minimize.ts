@@ -3,10 +3,11 @@
  * and Hildebrandt 2002). The simulator uses independent random streams, so removing a fault changes the rest of the run
  * as little as possible.
  */
+
+import { messageOf } from '../../wire/thrown.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
-import { messageOf } from '../../wire/thrown.ts';
 
 /** Identifies a failure: returns the name of the violated invariant, or the first line of any other error's message. */
 export function failureSignature(error: unknown): string {

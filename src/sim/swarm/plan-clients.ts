@@ -1,14 +1,15 @@
 /** Creates the simulated clients that a run's configuration (`RunPlan`) asks for. */
-import type { RandomSource } from '../kernel/random.ts';
+
 import type { LockChecker } from '../invariants/service/locks.ts';
+import type { RandomSource } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
-import { createClients } from '../workload/all-clients.ts';
 import type { AllClients, AllClientsOptions } from '../workload/all-clients.ts';
+import { createClients } from '../workload/all-clients.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
 import type { ClientContext } from '../workload/recording/simulated-client.ts';
 import { maxClockGainMs } from './plan/clock-drift.ts';
-import type { RunPlan } from './plan/plan.ts';
 import { hostsOf } from './plan/node-settings.ts';
+import type { RunPlan } from './plan/plan.ts';
 
 /** The longest timeout that the simulated clients give to an ordinary request. */
 export const MAX_RESPONSE_MS = 5_000;

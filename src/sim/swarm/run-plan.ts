@@ -1,12 +1,12 @@
 /** Runs a plan: first its cluster with all ordinary faults, then each further run whose fault it has. */
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
-import { QueueRun } from './queue/queue-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
+import { QueueRun } from './queue/queue-run.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
 import { TransactRun } from './transact/transact-run.ts';

@@ -1,7 +1,7 @@
 /** Runs the simulation for a seed, and adds up the results of many such runs. */
 import { failureSignature } from './minimize.ts';
-import { generatePlan } from './plan/generate-plan.ts';
 import type { PlanOptions } from './plan/generate-plan.ts';
+import { generatePlan } from './plan/generate-plan.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 import type { RunResult } from './run-result.ts';

@@ -7,53 +7,53 @@
  * of Raft go on for each cluster by itself (recoveries/).
  */
 import type { MemberId } from '../../raft/index.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
+import { livenessOptions } from '../invariants/service/liveness.ts';
+import { LockChecker } from '../invariants/service/locks.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
-import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { Observation } from '../invariants/model/invariant.ts';
-import type { FinalStats } from './checks/final-checks.ts';
-import { livenessOptions } from '../invariants/service/liveness.ts';
-import { LockChecker } from '../invariants/service/locks.ts';
 import type { ClientOperation, History } from '../linearizability/index.ts';
 import { TracePrinter } from '../narrate/trace-printer.ts';
 import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
-import { countInFlight, type AllClients } from '../workload/all-clients.ts';
-import { CALL_DEADLINE_INVARIANT, RESOLVE_TIMEOUT_MS } from '../workload/recording/call-recorder.ts';
+import { type AllClients, countInFlight } from '../workload/all-clients.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
-import { ForkTolerantChecks } from './checks/fork-tolerant-checks.ts';
-import { ForkAudit } from './checks/fork-audit.ts';
-import { checkNoLeasesRemain, checkLocksReleased, checkNothingPending } from './checks/final-checks.ts';
-import {
-  checkMemberChangesDone,
-  maxMemberChangeMs,
-  currentMembers,
-  checkReadyNodeIsVoter,
-} from './checks/member-changes.ts';
-import { awaitPlacement, stalenessObservations } from './checks/placement-audit.ts';
-import { SingleHistoryChecks } from './checks/single-history-checks.ts';
+import { CALL_DEADLINE_INVARIANT, RESOLVE_TIMEOUT_MS } from '../workload/recording/call-recorder.ts';
 import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
 import type { CommittedArchive } from './checks/committed-archive.ts';
+import type { FinalStats } from './checks/final-checks.ts';
+import { checkLocksReleased, checkNoLeasesRemain, checkNothingPending } from './checks/final-checks.ts';
+import { ForkAudit } from './checks/fork-audit.ts';
+import { ForkTolerantChecks } from './checks/fork-tolerant-checks.ts';
 import { HealthAudit } from './checks/health-audit.ts';
+import {
+  checkMemberChangesDone,
+  checkReadyNodeIsVoter,
+  currentMembers,
+  maxMemberChangeMs,
+} from './checks/member-changes.ts';
+import { awaitPlacement, stalenessObservations } from './checks/placement-audit.ts';
+import { SingleHistoryChecks } from './checks/single-history-checks.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
+import { BackupRestorer } from './faults/backup-restorer.ts';
 import { CorruptNodes } from './faults/corrupt-nodes.ts';
 import { RolledBackNodes } from './faults/directory-copies.ts';
+import { SimulatedFaultInjector } from './faults/fault-injector.ts';
 import { InitOperator } from './faults/init-operator.ts';
 import { MixedVersions } from './faults/mixed-versions.ts';
-import { SimulatedFaultInjector } from './faults/fault-injector.ts';
-import { BackupRestorer } from './faults/backup-restorer.ts';
-import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
 import { maxClockGainMs, maxClockLossMs } from './plan/clock-drift.ts';
 import { zoneLinks } from './plan/link-faults.ts';
-import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
+import type { RunPlan } from './plan/plan.ts';
+import { createPlanClients, MAX_RESPONSE_MS } from './plan-clients.ts';
 import { Recoveries } from './recoveries/recoveries.ts';
-import type { RunResult, LifecycleEvent } from './run-result.ts';
+import type { LifecycleEvent, RunResult } from './run-result.ts';
 
 export interface RunOptions {
   /** Called with every line of a human-readable trace. Setting it slows the run down. */

@@ -4,25 +4,25 @@
  * two nodes, so those nodes must forward the requests to the leader.
  */
 import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
-import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
+import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
 import { createEtcdTranslator } from './adapters/etcd.ts';
 import { httpTranslator } from './adapters/http.ts';
-import { randomPrincipal } from './recording/principals.ts';
+import { BulkClient } from './bulk-client.ts';
 import { ExpiringKeyWriter } from './expiring-key-writer.ts';
 import { FloodClients } from './flood-clients.ts';
-import { BulkClient } from './bulk-client.ts';
-import { LeaseHolder } from './lease-holder.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
+import { LeaseHolder } from './lease-holder.ts';
 import { LockHolder } from './lock-holder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { RandomClient } from './recording/random-client.ts';
+import { randomPrincipal } from './recording/principals.ts';
 import type { ClientTiming } from './recording/random-client.ts';
-import { SessionLeakClient } from './session-leak-client.ts';
-import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
+import { RandomClient } from './recording/random-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
+import { SessionLeakClient } from './session-leak-client.ts';
 import { UnfencedWriter } from './unfenced-writer.ts';
 import { WatchClient } from './watcher.ts';
 

@@ -3,14 +3,15 @@
  * now and then, stays away until nodes have compacted their logs, and has writes that fail halfway.
  */
 import { EventEmitter } from 'node:events';
+
 import type { LogIndex } from '../../raft/index.ts';
+import { READ_BARRIER } from '../../server/admin/node-admin.ts';
+import type { NodeRuntime } from '../../server/node/node-runtime.ts';
+import { readLogPage } from '../../server/protocols/http/serve-log.ts';
 import { archiveFileName } from '../../server/restore/archive/archive-directory.ts';
 import { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
 import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-page.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
-import { READ_BARRIER } from '../../server/admin/node-admin.ts';
-import { readLogPage } from '../../server/protocols/http/serve-log.ts';
-import type { NodeRuntime } from '../../server/node/node-runtime.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { MemoryArchiveDirectory, type MemorySnapshot } from '../disk/memory-archive-directory.ts';

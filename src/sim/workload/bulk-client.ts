@@ -16,17 +16,17 @@ import type {
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import { ClientLoop } from './recording/client-loop.ts';
+import { ClientRuntime, grantedLeaseId, leaseGrantRequest } from './recording/client-runtime.ts';
+import type { ClientTiming } from './recording/random-client.ts';
 import { bytes, getQuery } from './requests/keys.ts';
 import { generateLargeWrite } from './requests/large-records.ts';
-import { withRandomReadLevel } from './requests/read-levels.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
-import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
-import type { HistorySink } from './recording/call-recorder.ts';
-import type { ClientTiming } from './recording/random-client.ts';
-import { ClientLoop } from './recording/client-loop.ts';
+import { withRandomReadLevel } from './requests/read-levels.ts';
 
 const KEYS = 160;
 /** The most puts in one transaction. A transaction may have 128 operations, so this leaves room for other steps. */

@@ -5,10 +5,10 @@
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
 import { bytes, getQuery } from './requests/keys.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
-import type { HistorySink } from './recording/call-recorder.ts';
 
 const CLIENTS = 14;
 const READ_PERCENT = 25;

@@ -13,15 +13,15 @@ import { isMetadata } from '../../ops/queries.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 import {
   CALL_TIMEOUT_MS,
-  leaseGrantRequest,
-  grantedLeaseId,
   ClientRuntime,
+  grantedLeaseId,
+  leaseGrantRequest,
 } from './recording/client-runtime.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
-import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientLoop } from './recording/client-loop.ts';
 
 const TTLS_MS = [150, 600, 2_000] as const;
 const MAX_RENEWALS = 6;

@@ -16,34 +16,34 @@ import type {
   GetQuery,
   KvRecord,
   Operation,
-  PutOperation,
   OperationResponse,
+  PutOperation,
   Revision,
   ScanQuery,
 } from '../../kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../ops/queries.ts';
 import { toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import {
-  COUNT_KEY,
-  SET_FENCE,
-  LAST_KEY,
-  WAIT_QUEUE,
-  SUM_KEY,
-  WAIT_QUEUE_RANGE,
-} from './requests/lock-keys.ts';
-import { bytes, getQuery } from './requests/keys.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 import {
   CALL_TIMEOUT_MS,
-  leaseGrantRequest,
-  grantedLeaseId,
   ClientRuntime,
+  grantedLeaseId,
+  leaseGrantRequest,
 } from './recording/client-runtime.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
-import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientLoop } from './recording/client-loop.ts';
+import { bytes, getQuery } from './requests/keys.ts';
+import {
+  COUNT_KEY,
+  LAST_KEY,
+  SET_FENCE,
+  SUM_KEY,
+  WAIT_QUEUE,
+  WAIT_QUEUE_RANGE,
+} from './requests/lock-keys.ts';
 
 const TTLS_MS = [600, 1_500, 3_000] as const;
 const MAX_UPDATES = 6;

@@ -2,11 +2,11 @@
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
-import { bytes, getQuery } from './requests/keys.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
+import { bytes, getQuery } from './requests/keys.ts';
 
 export interface ProbedNode {
   readonly id: string;

@@ -17,11 +17,11 @@ import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RestoreInvariants } from '../invariants/histories/restored-clusters.ts';
 import { EXPIRING_KEYS } from './expiring-key-writer.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
-import { ClientLoop } from './recording/client-loop.ts';
-import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { WAIT_QUEUE, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
+import { ClientLoop } from './recording/client-loop.ts';
+import { ClientRuntime, grantedLeaseId, leaseGrantRequest } from './recording/client-runtime.ts';
 import { bytes } from './requests/keys.ts';
+import { WAIT_QUEUE, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
 
 const PAUSE_MS = 200;
 const TTL_MS = 600;

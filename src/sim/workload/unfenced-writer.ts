@@ -7,14 +7,14 @@
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import { COUNT_KEY, FENCED_RANGE, WAIT_QUEUE, SUM_KEY } from './requests/lock-keys.ts';
-import { bytes, getQuery, singleKey } from './requests/keys.ts';
-import { CALL_TIMEOUT_MS, ClientRuntime } from './recording/client-runtime.ts';
-import { CallRecorder } from './recording/call-recorder.ts';
+import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
+import { CALL_TIMEOUT_MS, ClientRuntime } from './recording/client-runtime.ts';
+import { bytes, getQuery, singleKey } from './requests/keys.ts';
+import { COUNT_KEY, FENCED_RANGE, SUM_KEY, WAIT_QUEUE } from './requests/lock-keys.ts';
 
 const MAX_IDLE_MS = 1_500;
 /** The key prefix of a second lock. No client ever acquires this lock, so no fencing token is valid for it. */

@@ -5,22 +5,22 @@
  * last revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation-and-query-types.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
-import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
+import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
+import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import { parseEndpoint } from '../../wire/names/endpoints.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
-import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import { type WatchNotification, type WatchHistory, formatEvents } from '../invariants/service/watches.ts';
+import { formatEvents, type WatchHistory, type WatchNotification } from '../invariants/service/watches.ts';
+import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
-import { randomRange, randomSetKey, singleKey, SET_KEY_RANGE } from './requests/keys.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientHost } from './recording/simulated-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
+import { ClientHost } from './recording/simulated-client.ts';
+import { randomRange, randomSetKey, SET_KEY_RANGE, singleKey } from './requests/keys.ts';
 
 type EventsMessage = Extract<ServerMessage, { type: 'events' }>;
 

@@ -1,13 +1,13 @@
 /** The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a hint. */
 import type { Membership } from '../../raft/contract/membership.ts';
-import { QuorateError, errorWithHint } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 import {
-  INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
+  INITIAL_FEATURE_LEVEL,
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 /**
  * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a node with

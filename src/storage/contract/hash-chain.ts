@@ -13,9 +13,10 @@
  * So a block costs one CRC plus a constant 1.1 µs for the hash.
  */
 import { hash } from 'node:crypto';
+
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
-import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 
 export const HASH_BYTES = 16;
 export const CHAIN_POINT_BYTES = 16 + HASH_BYTES;

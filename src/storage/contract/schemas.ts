@@ -3,6 +3,7 @@
  * would drop the fields that a schema does not name, and reorder the others.
  */
 import * as v from 'valibot';
+
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import type { MemberId, TermRun } from '../../raft/contract/types.ts';
 

@@ -3,6 +3,7 @@
  * when the data moves to `lost/`. Its body is a line of JSON with the version, and then one line for each page.
  */
 import * as v from 'valibot';
+
 import {
   CHECKSUM_HEADER_BYTES,
   verifyChecksumHeader,

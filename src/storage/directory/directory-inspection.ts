@@ -13,14 +13,14 @@
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { isError, errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf, isError } from '../../wire/thrown.ts';
+import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
+import { SNAPSHOT_DIRECTORY, snapshotIdFromFileName } from '../snapshots/manifest.ts';
 import { ACCESS_FILE } from './access-file.ts';
 import { IDENTITY_FILE } from './identity.ts';
-import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import { PEER_WRITE_COUNTS_FILE } from './peer-write-counts.ts';
-import { SNAPSHOT_DIRECTORY, snapshotIdFromFileName } from '../snapshots/manifest.ts';
-import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_DIRECTORY = 'log';
 export const RUNS_FILE = 'quorate.runs';

@@ -1,4 +1,6 @@
 /** Finds files of another format before anything is changed. LevelDB rewrites its files as soon as it is opened. */
+
+import { errorCodeOf } from '../../wire/thrown.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
@@ -8,7 +10,6 @@ import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
 import { UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 /**
  * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is enough, so that a

@@ -4,12 +4,13 @@
  * The file is written when the directory is created, when the node joins a cluster, and when the members change.
  */
 import * as v from 'valibot';
+
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, LogTail, NamedAddress } from '../../wire/messages/peer-protocol.ts';
-import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
-import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksummed-json.ts';
+import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';

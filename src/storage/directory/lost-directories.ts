@@ -10,9 +10,9 @@
  *   anything else, or it cannot be read         only by a person
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, LogTail, InheritedLog } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, InheritedLog, LogTail } from '../../wire/messages/peer-protocol.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { LOST_DIRECTORY, filterLostDirectories } from './directory-inspection.ts';
+import { filterLostDirectories, LOST_DIRECTORY } from './directory-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
 
 export interface LostDirectory {

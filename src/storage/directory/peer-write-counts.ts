@@ -4,8 +4,9 @@
  * node detect that even after its own restart.
  */
 import * as v from 'valibot';
-import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
+
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksummed-json.ts';
 import { count } from '../contract/schemas.ts';
 
 export const PEER_WRITE_COUNTS_FILE = 'quorate.remembered';

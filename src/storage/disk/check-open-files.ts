@@ -5,6 +5,8 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import path from 'node:path';
+
+import { errorCodeOf } from '../../wire/thrown.ts';
 import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
@@ -14,7 +16,6 @@ import type { SnapshotStore } from '../snapshots/interfaces.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 import { listDirectory } from './local-disk.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 const { R_OK, W_OK, X_OK } = constants;
 /** The files and directories that a node must be able to write. It only reads or replaces the others. */

@@ -3,10 +3,11 @@ import { closeSync, constants, open, write } from 'node:fs';
 import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
-import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { temporaryName } from '../directory/directory-inspection.ts';
-import type { FileEngine } from '../contract/interfaces.ts';
+
 import { errorCodeOf } from '../../wire/thrown.ts';
+import type { FileEngine } from '../contract/interfaces.ts';
+import { temporaryName } from '../directory/directory-inspection.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 
 const PRIVATE_FILE_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;

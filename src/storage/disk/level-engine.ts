@@ -4,11 +4,12 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify } from 'node:util';
 import { type BatchOperation, type IteratorOptions, Level } from 'level';
-import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
-import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { corruptError, pathDeletedError, ioError, directoryLockedError } from '../contract/errors.ts';
-import type { KeyVersion } from '../level-files/table-file.ts';
+
 import { isError } from '../../wire/thrown.ts';
+import { corruptError, directoryLockedError, ioError, pathDeletedError } from '../contract/errors.ts';
+import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
+import type { KeyVersion } from '../level-files/table-file.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 
 declare module 'level' {
   interface Level<KDefault, VDefault> {

@@ -2,33 +2,34 @@
 import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { ACCESS_FILE } from '../directory/access-file.ts';
-import { acquireDirectoryLock } from './lock.ts';
-import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
-import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import {
-  toUnusableDirectoryError,
-  LOG_DIRECTORY,
-  DELETED_DIRECTORY,
-  nextLostDirectory,
-  REPLAY_DIRECTORY,
-  UNFINISHED_LOST_DIRECTORY,
-} from '../directory/directory-inspection.ts';
-import { IDENTITY_FILE } from '../directory/identity.ts';
+
+import { errorCodeOf } from '../../wire/thrown.ts';
+import { corruptError, directoryLockedError } from '../contract/errors.ts';
 import type {
+  DirectoryHandle,
   Disk,
   KeyValueEngine,
   LogDirectoryStatus,
   OpenEngineOptions,
-  DirectoryHandle,
 } from '../contract/interfaces.ts';
-import { assertNotOpen, openLevelEngine } from './level-engine.ts';
+import { ACCESS_FILE } from '../directory/access-file.ts';
+import {
+  DELETED_DIRECTORY,
+  LOG_DIRECTORY,
+  nextLostDirectory,
+  REPLAY_DIRECTORY,
+  toUnusableDirectoryError,
+  UNFINISHED_LOST_DIRECTORY,
+} from '../directory/directory-inspection.ts';
+import { IDENTITY_FILE } from '../directory/identity.ts';
 import { findDatabaseCorruption, readWal } from '../level-files/read-database.ts';
+import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
+import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
+import { assertNotOpen, openLevelEngine } from './level-engine.ts';
+import { acquireDirectoryLock } from './lock.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
-import { corruptError, directoryLockedError } from '../contract/errors.ts';
-import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /**

@@ -7,12 +7,13 @@ import { constants } from 'node:fs';
 import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+
 import { QuorateError } from '../../wire/errors.ts';
-import { messageOf, errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf, messageOf } from '../../wire/thrown.ts';
+import { directoryLockedError, unusableDirectoryError } from '../contract/errors.ts';
 import { toUnusableDirectoryError } from '../directory/directory-inspection.ts';
 import { isUnsupported } from './file-engine.ts';
 import { openLevelEngine } from './level-engine.ts';
-import { directoryLockedError, unusableDirectoryError } from '../contract/errors.ts';
 
 const LOCK_FILE = 'LOCK';
 /** Errors that show that no node uses the directory: the lock file is missing, or the disk is read-only. */

@@ -1,12 +1,13 @@
 /** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting corruption in those files. */
-import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
+
+import { corruptError } from '../contract/errors.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
+import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import {
   type DatabaseFiles,
   type FileCorruption,
   isBloomFilterCorruption,
 } from '../level-files/read-database.ts';
-import { corruptError } from '../contract/errors.ts';
 
 /** Gives access to the database files of the log. `names` lists all files in the log's directory. */
 export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {

@@ -5,6 +5,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import * as v from 'valibot';
+
 import { RUNS_FILE } from '../directory/directory-inspection.ts';
 
 const MAX_RESTARTS = 100;

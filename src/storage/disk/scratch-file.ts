@@ -14,11 +14,12 @@
  */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
+
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
-import { isOutOfDescriptors } from './descriptor-retry.ts';
 import { ioError, isDiskFull } from '../contract/errors.ts';
+import { isOutOfDescriptors } from './descriptor-retry.ts';
 
 const SLOT_BYTES = 64 * 1_024;
 const PAGE_BYTES = 4 * 1_024;

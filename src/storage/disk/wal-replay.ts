@@ -13,6 +13,7 @@
  */
 import { copyFile, mkdir, readdir, rename, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
+
 import { ioError } from '../contract/errors.ts';
 import type { OpenEngineOptions } from '../contract/interfaces.ts';
 import type { Wal } from '../level-files/read-database.ts';

@@ -10,7 +10,7 @@
  * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence number.
  */
 import { ByteCursor } from './byte-cursor.ts';
-import { tryParse, type BlockHandle, hasValidChecksum, readBlock, readHandle } from './table-block.ts';
+import { type BlockHandle, hasValidChecksum, readBlock, readHandle, tryParse } from './table-block.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);

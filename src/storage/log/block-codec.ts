@@ -12,25 +12,25 @@
  *         65   entries           wire/log/entry-codec.ts
  */
 import type { Entry } from '../../raft/contract/entry.ts';
+import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import {
   decodeEntries,
   encodedEntriesBytes,
   encodedEntryBytes,
   encodeEntriesInto,
 } from '../../wire/log/entry-codec.ts';
-import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
+import {
+  CHECKSUM_HEADER_BYTES,
+  verifyChecksumHeader,
+  writeChecksumHeader,
+} from '../contract/checksum-header.ts';
 import {
   CHAIN_POINT_BYTES,
   type ChainPoint,
-  truncatedSha256,
   readChainPoint,
+  truncatedSha256,
   writeChainPoint,
 } from '../contract/hash-chain.ts';
-import {
-  CHECKSUM_HEADER_BYTES,
-  writeChecksumHeader,
-  verifyChecksumHeader,
-} from '../contract/checksum-header.ts';
 
 export const BLOCK_VERSION = 3;
 

@@ -4,9 +4,9 @@
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { decodeBlock } from './block-codec.ts';
 import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
+import { decodeBlock } from './block-codec.ts';
 import { firstIndexOf, stateKey } from './keys.ts';
 import { decodeStateRecord } from './log-records.ts';
 

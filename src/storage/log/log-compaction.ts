@@ -8,9 +8,9 @@
  * The outdated state records (term, vote and log bounds) between the removed blocks are deleted with them.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { decodeBlock } from './block-codec.ts';
 import type { ChainPoint } from '../contract/hash-chain.ts';
 import type { KeyValueEngine } from '../contract/interfaces.ts';
+import { decodeBlock } from './block-codec.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, stateKey } from './keys.ts';
 
 /**

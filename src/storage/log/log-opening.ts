@@ -15,18 +15,18 @@ import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { readState } from './log-records.ts';
-import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './startup-writes.ts';
 import { type LogScan, scanLog } from './log-scan.ts';
 import { DurableLog, MAX_BLOCK_BYTES, MAX_CACHE_BYTES } from './log-store.ts';
 import { findRecoveryError } from './recovery-checks.ts';
+import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './startup-writes.ts';
 import { type DecodedState, STATE_VERSION, type StateRecord } from './state-record.ts';
+import { DurableWatermark, type ScheduleTimer } from './watermark.ts';
 import {
   decodeWatermarkFile,
   WATERMARK_FILE,
   WATERMARK_VERSION,
   type WatermarkSlots,
 } from './watermark-slots.ts';
-import { DurableWatermark, type ScheduleTimer } from './watermark.ts';
 
 export interface OpenLogOptions {
   readonly engine: KeyValueEngine;

@@ -6,12 +6,12 @@
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { encodedEntryBytes } from '../../wire/log/entry-codec.ts';
-import { BLOCK_VERSION, type LogBlock, decodeBlock } from './block-codec.ts';
+import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import { isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
+import { BLOCK_VERSION, decodeBlock, type LogBlock } from './block-codec.ts';
 import { firstIndexOf } from './keys.ts';
 import { readBlockAt, readBlocks } from './log-records.ts';
-import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 
 /**
  * Minimum number of bytes to read at once from consecutive blocks. Small writes create blocks of a single entry, and

@@ -11,7 +11,7 @@
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
-import { blockKey, FIRST_KEY, firstIndexOf, MAX_INDEX, keyAfter, LAST_KEY, stateKey } from './keys.ts';
+import { blockKey, FIRST_KEY, firstIndexOf, keyAfter, LAST_KEY, MAX_INDEX, stateKey } from './keys.ts';
 import { type DecodedState, decodeState } from './state-record.ts';
 
 /**

@@ -4,27 +4,28 @@
  */
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
+
+import { sumBy } from '../../base/sum.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { DurableState, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { encodeBlock, packBlocks } from './block-codec.ts';
+import { corruptError, ioError } from '../contract/errors.ts';
 import type { ChainPoint } from '../contract/hash-chain.ts';
 import type {
-  LogCheckCursor,
   EngineRecord,
   KeyValueEngine,
   LogCheck,
+  LogCheckCursor,
   LogStore,
 } from '../contract/interfaces.ts';
+import { encodeBlock, packBlocks } from './block-codec.ts';
 import { blockKey, stateKey } from './keys.ts';
 import { checkBlocks } from './log-check.ts';
 import { type CompactionStep, LogCompaction } from './log-compaction.ts';
 import { LogReader } from './log-reader.ts';
 import { keysFrom } from './log-records.ts';
-import { corruptError, ioError } from '../contract/errors.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
 import type { DurableWatermark, ScheduleTimer } from './watermark.ts';
-import { sumBy } from '../../base/sum.ts';
 
 /**
  * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one

@@ -17,11 +17,11 @@
  * after the log was reset to a snapshot.
  */
 import type { QuorateError } from '../../wire/errors.ts';
+import { corruptError, dataLossError } from '../contract/errors.ts';
 import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { LogScan } from './log-scan.ts';
-import { corruptError, dataLossError } from '../contract/errors.ts';
 import type { DecodedState, StateRecord } from './state-record.ts';
-import type { WatermarkSlots, Watermark } from './watermark-slots.ts';
+import type { Watermark, WatermarkSlots } from './watermark-slots.ts';
 
 export interface RecoveryInput {
   /** The parsed watermark file, which records how far the log was durable; null if the file is missing. */

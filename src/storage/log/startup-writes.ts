@@ -2,12 +2,13 @@
  * The writes that are made while opening a log, after recovery-checks.ts has verified it. Each is durable before the
  * next.
  */
+
+import { ioError } from '../contract/errors.ts';
 import { chainStartAfterSnapshot } from '../contract/hash-chain.ts';
 import type { EngineBatch, FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
+import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import { FIRST_KEY, LAST_KEY, stateKey } from './keys.ts';
 import { keysFrom } from './log-records.ts';
-import { ioError } from '../contract/errors.ts';
-import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 

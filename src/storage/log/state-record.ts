@@ -13,9 +13,13 @@
  *        109   voted for         the rest, UTF-8; empty if there was no vote
  */
 import type { HardState, LogIndex } from '../../raft/contract/types.ts';
-import { asMemberId } from '../../wire/names/member-id.ts';
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
-import { BLOCK_VERSION } from './block-codec.ts';
+import { asMemberId } from '../../wire/names/member-id.ts';
+import {
+  CHECKSUM_HEADER_BYTES,
+  verifyChecksumHeader,
+  writeChecksumHeader,
+} from '../contract/checksum-header.ts';
 import {
   CHAIN_POINT_BYTES,
   type ChainPoint,
@@ -23,11 +27,7 @@ import {
   readChainPoint,
   writeChainPoint,
 } from '../contract/hash-chain.ts';
-import {
-  CHECKSUM_HEADER_BYTES,
-  writeChecksumHeader,
-  verifyChecksumHeader,
-} from '../contract/checksum-header.ts';
+import { BLOCK_VERSION } from './block-codec.ts';
 
 /**
  * The format version of state records (term, vote and log bounds). It deliberately equals the format version of entry

@@ -10,12 +10,12 @@
  *         53   zeros to 4096
  */
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
-import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/hash-chain.ts';
 import {
   CHECKSUM_HEADER_BYTES,
-  writeChecksumHeader,
   verifyChecksumHeader,
+  writeChecksumHeader,
 } from '../contract/checksum-header.ts';
+import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/hash-chain.ts';
 
 export const WATERMARK_FILE = 'quorate.watermark';
 export const WATERMARK_VERSION = 4;

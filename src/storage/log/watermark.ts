@@ -13,6 +13,7 @@
  * watermark is lowered before a truncation. Otherwise the truncated entries would look like lost data after a crash.
  */
 import assert from 'node:assert/strict';
+
 import type { ChainPoint } from '../contract/hash-chain.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';

@@ -4,9 +4,9 @@
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { decodeBlock } from '../log/block-codec.ts';
 import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
+import { decodeBlock } from '../log/block-codec.ts';
 import { firstIndexOf, MAX_INDEX } from '../log/keys.ts';
 import { readBlockAt, readBlocks } from '../log/log-records.ts';
 

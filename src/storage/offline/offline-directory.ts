@@ -4,6 +4,7 @@
  */
 import path from 'node:path';
 import { callbackify } from 'node:util';
+
 import type {
   DirectoryHandle,
   FileEngine,

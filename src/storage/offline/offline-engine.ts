@@ -1,8 +1,9 @@
 /** A read-only view of a LevelDB database, parsed directly from its files. Writes are kept in memory only. */
-import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
-import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
-import { type DatabaseContents, toLatin1 } from '../level-files/read-database.ts';
+
 import { partitionPoint } from '../../base/binary-search.ts';
+import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
+import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
+import { type DatabaseContents, toLatin1 } from '../level-files/read-database.ts';
 
 /**
  * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the surplus

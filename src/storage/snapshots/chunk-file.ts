@@ -1,8 +1,9 @@
 /** The data file of one snapshot while it is written. Each write is durable before the next one begins. */
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
-import type { FileEngine } from '../contract/interfaces.ts';
+
 import { noncriticalWriteError } from '../contract/errors.ts';
+import type { FileEngine } from '../contract/interfaces.ts';
 import { snapshotDataPath } from './manifest.ts';
 
 type ChunkCallback = (error: Error | null) => void;

@@ -3,10 +3,11 @@
  */
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
+
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { unsupportedFormatError } from '../contract/errors.ts';
-import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksummed-json.ts';
+import { unsupportedFormatError } from '../contract/errors.ts';
 import { count, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 

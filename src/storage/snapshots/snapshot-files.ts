@@ -7,6 +7,7 @@
  */
 import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
+
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
@@ -22,14 +23,14 @@ import type {
 } from './interfaces.ts';
 import {
   chunkRange,
-  snapshotDataPath,
   decodeManifest,
   encodeManifest,
   isManifest,
   isSnapshotId,
   isValidChunk,
-  snapshotManifestPath,
+  snapshotDataPath,
   snapshotIdFromFileName,
+  snapshotManifestPath,
 } from './manifest.ts';
 import { ReceivedSnapshot } from './received-snapshot.ts';
 import { TrackedFiles } from './tracked-files.ts';

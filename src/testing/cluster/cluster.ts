@@ -1,10 +1,11 @@
 /** Starts the nodes of a test cluster, finds their leader, and applies faults. */
 import { inspect } from 'node:util';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
-import { QuorateError, errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions, isIterationCall } from '../../wire/extra-arguments.ts';
-import type { Backend, Reachability, Member, NodeState } from './backend.ts';
+import type { Backend, Member, NodeState, Reachability } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
 

@@ -1,5 +1,6 @@
 /** Checks the options of a test cluster. The table of settings checks the values in `settings`. */
 import { inspect } from 'node:util';
+
 import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import {
   type ContainerClusterOptions,

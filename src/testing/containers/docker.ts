@@ -1,5 +1,6 @@
 /** Finds the Docker Engine through testcontainers, and removes what a cluster has created on it. */
 import type * as Testcontainers from 'testcontainers';
+
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { settleAll } from '../cluster/settle-all.ts';

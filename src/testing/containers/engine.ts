@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { GenericContainer } from 'testcontainers';
+
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
-import { connectToDocker, type Docker, type DockerConnection, SCOPE_LABEL, removeScope } from './docker.ts';
+import { connectToDocker, type Docker, type DockerConnection, removeScope, SCOPE_LABEL } from './docker.ts';
 
 export type EngineContainer = ReturnType<Docker['getContainer']>;
 export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];

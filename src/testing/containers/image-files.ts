@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
 
 /** Pairs of a path in the image and the path of its content on this machine. */

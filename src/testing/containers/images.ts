@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { unavailableError } from './docker.ts';

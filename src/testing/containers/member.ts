@@ -1,11 +1,12 @@
 /** One node of a container cluster. It is asked through the control port of its host. */
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
 import type { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';
-import { messageOf } from '../../wire/thrown.ts';
 
 const RESPONSE_TIMEOUT_MS = 5_000;
 const FAILURE_LOG_LINES = 10;

@@ -1,7 +1,6 @@
 /** One node. Each start is a new container in the namespace of the node's host. Also counts the node's faults. */
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-
 import type { GenericContainer } from 'testcontainers';
 
 import { systemClock } from '../../base/system-clock.ts';
@@ -9,7 +8,7 @@ import { sleep } from '../../base/wait.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeState } from '../cluster/backend.ts';
 import type { Engine, EngineContainer, Mount } from './engine.ts';
-import { VOLUME_MOUNT_PATH, NODE_UID } from './node-command.ts';
+import { NODE_UID, VOLUME_MOUNT_PATH } from './node-command.ts';
 import type { Pod } from './pod.ts';
 
 export interface NodeContainerOptions {

@@ -1,8 +1,8 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../base/system-clock.ts';
 import type { Reachability } from '../cluster/backend.ts';
-import { DROP, ZERO_COUNTERS, PacketFilter, PASS, RESPONSES_COUNTER_NAME } from './packet-filter.ts';
 import type { ClientPacketLoss, LinkCondition, TrafficCounters } from './packet-filter.ts';
+import { DROP, PASS, PacketFilter, RESPONSES_COUNTER_NAME, ZERO_COUNTERS } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
 
 interface NodeName {

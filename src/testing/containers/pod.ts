@@ -4,7 +4,7 @@
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Engine, Mount } from './engine.ts';
-import { CLIENT_PORT, CONTROL_PORT, DATA_DIRECTORY, VOLUME_MOUNT_PATH, NODE_UID } from './node-command.ts';
+import { CLIENT_PORT, CONTROL_PORT, DATA_DIRECTORY, NODE_UID, VOLUME_MOUNT_PATH } from './node-command.ts';
 import { type CommandRunner, startRunner } from './runner.ts';
 
 export interface PodOptions {

@@ -4,6 +4,7 @@
  */
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
+
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { connectToDocker, removeScope } from './docker.ts';

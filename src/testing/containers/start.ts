@@ -9,9 +9,9 @@ import type { ContainerCluster, ContainerClusterOptions, TestSettings } from '..
 import { checkOptions } from '../cluster/options.ts';
 import { settleAll } from '../cluster/settle-all.ts';
 import { Deployment } from './deployment.ts';
+import { unavailableError } from './docker.ts';
 import { ContainerMember } from './member.ts';
 import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
-import { unavailableError } from './docker.ts';
 
 /**
  * Starts a cluster in Docker containers, and resolves when all nodes are ready. It requires a running Docker Engine and

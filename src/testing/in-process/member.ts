@@ -1,13 +1,13 @@
 /** One node of a test cluster, through its kills and restarts. */
 import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { openStderrLog } from '../../server/node/embedded-log.ts';
-import type { NodeHost } from '../../server/runtime/host/node-host.ts';
-import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
-import { systemHost } from '../../server/node/system-host.ts';
+import { isRuntimeReady } from '../../server/node/describe-node.ts';
+import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
+import { systemHost } from '../../server/node/system-host.ts';
+import type { NodeHost } from '../../server/runtime/host/node-host.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+
 import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 

@@ -2,13 +2,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+
 import { resolveForHost } from '../../server/config/host-memory.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Backend, Reachability } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { TestCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';
-import { checkOptions, type CheckedOptions } from '../cluster/options.ts';
+import { type CheckedOptions, checkOptions } from '../cluster/options.ts';
 import { settleAll } from '../cluster/settle-all.ts';
 import { LocalMember } from './member.ts';
 

@@ -1,5 +1,5 @@
-import { formatEndpoint, type Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 
 /** Converts an error from binding a port to a QuorateError, with a hint on what the operator can do. */
 export function bindError(address: Endpoint, cause: Error): QuorateError {

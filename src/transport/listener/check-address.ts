@@ -1,5 +1,6 @@
 /** Finds out whether a listener could be opened, without serving anything. */
 import { createServer, isIP } from 'node:net';
+
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { systemLookup } from '../sockets/system-lookup.ts';

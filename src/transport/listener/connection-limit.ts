@@ -4,6 +4,7 @@
  * checks.
  */
 import type { Socket } from 'node:net';
+
 import type { Clock } from '../../base/clock.ts';
 import { ipv4AddressOrIpv6Prefix } from '../../wire/names/networks.ts';
 

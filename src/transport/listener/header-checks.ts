@@ -4,8 +4,10 @@
  * request with an unknown `Host` is rejected, which prevents DNS rebinding, unless the port exempts it. All functions
  * are pure.
  */
-import { isIP } from 'node:net';
+
 import type { IncomingHttpHeaders } from 'node:http';
+import { isIP } from 'node:net';
+
 import type { ErrorCode } from '../../wire/errors.ts';
 
 export interface HeaderRules {

@@ -2,10 +2,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { SecureVersion } from 'node:tls';
+
 import type { Clock } from '../../base/clock.ts';
-import type { HeaderRules, HttpRejection } from './header-checks.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import type { TlsKeys } from '../sockets/tls-keys.ts';
+import type { HeaderRules, HttpRejection } from './header-checks.ts';
 
 export interface ListenerOptions extends HeaderRules {
   readonly host: string;

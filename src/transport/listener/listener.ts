@@ -7,35 +7,36 @@ import type { Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { systemClock } from '../../base/system-clock.ts';
+
 import type { Clock } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { isChunked, isParseError, stopParserAfterLastRequest } from '../node-internals/http-parser.ts';
+import {
+  detachFromHttpServer,
+  extractHttp2Preface,
+  selectAlpnProtocol,
+} from '../node-internals/http2-preface.ts';
+import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
+import { socketLimits } from '../sockets/websocket-options.ts';
+import { bindError } from './bind-error.ts';
+import { ConnectionLimit } from './connection-limit.ts';
+import type { HttpRejection } from './header-checks.ts';
 import {
   checkHostPresent,
   checkRequestHeaders,
   checkSingleHost,
   checkUpgradeHeaders,
 } from './header-checks.ts';
-import type { HttpRejection } from './header-checks.ts';
-import { bindError } from './bind-error.ts';
-import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
-import {
-  selectAlpnProtocol,
-  detachFromHttpServer,
-  extractHttp2Preface,
-} from '../node-internals/http2-preface.ts';
-import { isChunked, isParseError, stopParserAfterLastRequest } from '../node-internals/http-parser.ts';
-import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
-import { resumeAsPlainHttp, isWebSocketUpgrade, afterResponse } from './non-websocket-upgrade.ts';
+import { LISTENER_LIMITS } from './listener-options.ts';
+import { afterResponse, isWebSocketUpgrade, resumeAsPlainHttp } from './non-websocket-upgrade.ts';
 import { OpenHttp2Requests } from './open-http2-requests.ts';
 import { OpenWebSockets } from './open-websockets.ts';
-import { ConnectionLimit } from './connection-limit.ts';
+import { trackPartialMessages } from './partial-messages.ts';
 import { formatRawRejection, parserRejection, sendRejection, UNKNOWN_EXPECTATION } from './rejections.ts';
 import { createSecureServer } from './secure-server.ts';
 import { SmallChunkGuard } from './small-chunk-guard.ts';
-import { socketLimits } from '../sockets/websocket-options.ts';
-import { trackPartialMessages } from './partial-messages.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 /**

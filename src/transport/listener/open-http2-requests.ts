@@ -3,8 +3,8 @@
  * same connection may have different credentials, so each request is checked separately.
  */
 import type { Clock } from '../../base/clock.ts';
-import type { HttpRejection } from './header-checks.ts';
 import { forEachInBatches } from '../sockets/for-each-in-batches.ts';
+import type { HttpRejection } from './header-checks.ts';
 import type { AnyRequest } from './listener-options.ts';
 
 export class OpenHttp2Requests {

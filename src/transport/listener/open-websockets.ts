@@ -2,12 +2,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
+
 import type { Clock } from '../../base/clock.ts';
-import type { HttpRejection } from './header-checks.ts';
 import { forEachInBatches } from '../sockets/for-each-in-batches.ts';
+import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
+import type { HttpRejection } from './header-checks.ts';
 import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
 import { sendUnauthorizedClose } from './rejections.ts';
-import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
 
 /** How long a rejected client has to read the close frame before its socket is destroyed. */
 const CLOSE_GRACE_MS = 1_000;

@@ -1,8 +1,9 @@
 /** Builds and sends the error responses for rejected requests. */
 import { type ServerResponse, STATUS_CODES } from 'node:http';
-import type { HttpRejection } from './header-checks.ts';
+
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { CLOSE_UNAUTHORIZED, closeWith } from '../sockets/websocket-options.ts';
+import type { HttpRejection } from './header-checks.ts';
 
 export function sendRejection(response: ServerResponse, rejection: HttpRejection): void {
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store', connection: 'close' };

@@ -5,6 +5,7 @@
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+
 import type { Cancel, Clock } from '../../base/clock.ts';
 import { formatRawRejection } from './rejections.ts';
 

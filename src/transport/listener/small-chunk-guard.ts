@@ -5,14 +5,15 @@
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+
 import type { Clock } from '../../base/clock.ts';
-import type { HttpRejection } from './header-checks.ts';
 import {
   abortRequestAndSkipBody,
   observeBodyChunks,
   observeParserReads,
 } from '../node-internals/http-parser.ts';
 import { observeStreamReads, suspendReads } from '../node-internals/streams.ts';
+import type { HttpRejection } from './header-checks.ts';
 import { formatRawRejection } from './rejections.ts';
 
 /** The most small pieces of a connection in one turn. */

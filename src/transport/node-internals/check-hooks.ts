@@ -7,6 +7,7 @@ import { createServer as createHttpServer, type Server } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import type { Clock } from '../../base/clock.ts';
 import {
   abortRequestAndSkipBody,
@@ -15,7 +16,7 @@ import {
   stopParserAfterLastRequest,
 } from './http-parser.ts';
 import { detachFromHttpServer, extractHttp2Preface, PREFACE } from './http2-preface.ts';
-import { makeNonBlocking, observeStreamReads, suspendReads, bufferedChunksOf } from './streams.ts';
+import { bufferedChunksOf, makeNonBlocking, observeStreamReads, suspendReads } from './streams.ts';
 
 /** A probe ends when its connection closes. This limit is for a hook that makes the connection hang. */
 const TIMEOUT_MS = 5_000;

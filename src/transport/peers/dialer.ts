@@ -7,10 +7,11 @@
  *   a lost SYN packet   the new attempt sends another SYN immediately, while TCP would wait a second to retransmit
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
-import type { Cancel, Clock } from '../../base/clock.ts';
+
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
+import type { Cancel, Clock } from '../../base/clock.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { DialedSocket, DialPeer } from '../sockets/frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';

@@ -29,12 +29,12 @@
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import { REPEATED_RESTORE_HINT } from '../../wire/restore-hints.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
+import { REPEATED_RESTORE_HINT } from '../../wire/restore-hints.ts';
 import {
+  describeRequiredRelease,
   INITIAL_FEATURE_LEVEL,
   negotiateVersion,
-  describeRequiredRelease,
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';

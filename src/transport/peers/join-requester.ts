@@ -8,22 +8,22 @@ import type { Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type {
   Genesis,
-  NamedAddress,
-  LogHistoryMessage,
   JoinRequest,
+  LogHistoryMessage,
+  NamedAddress,
 } from '../../wire/messages/peer-protocol.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
-import { linkTuning, type LinkTuning } from './link-tuning.ts';
-import { groupAddressesByPeer, type PeerLinksOptions } from './peer-links-types.ts';
 import { CLOSE_GOING_AWAY } from '../sockets/websocket-options.ts';
+import { Dialer } from './dialer.ts';
+import { type LinkTuning, linkTuning } from './link-tuning.ts';
+import { groupAddressesByPeer, type PeerLinksOptions } from './peer-links-types.ts';
 
 /** The pause between two requests to the same node. Retrying sooner would only get the same rejection. */
 const PAUSE_MS = 1_000;

@@ -12,9 +12,10 @@
  * heartbeats and votes still get through a slow connection. Other messages are never dropped silently: their sender
  * relies on either their delivery or a notification that the connection has closed.
  */
+
+import { sumBy } from '../../base/sum.ts';
 import type { Message } from '../../raft/contract/message.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import { sumBy } from '../../base/sum.ts';
 
 export interface OutboxLimits {
   /** Messages are packed into frames of at most this size. A larger message has its own frame. */

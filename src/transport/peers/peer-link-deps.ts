@@ -1,5 +1,5 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
-import type { PeerHello, PeerMessage, JoinRequest, PeerStatus } from '../../wire/messages/peer-protocol.ts';
+import type { JoinRequest, PeerHello, PeerMessage, PeerStatus } from '../../wire/messages/peer-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';

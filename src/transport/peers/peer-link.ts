@@ -9,29 +9,30 @@
  * A node that does not accept a hello replies with `reject` and closes the connection. Messages are delivered to the
  * node only after the handshake.
  */
+
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { copyFrame } from '../../wire/frames/frame.ts';
 import {
   decodePeerFrame,
   encodeFragment,
   encodeTransientPeerFrame,
   peekFeatureLevels,
 } from '../../wire/messages/peer-codec.ts';
-import { copyFrame } from '../../wire/frames/frame.ts';
 import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { splitFrame, FrameAssembler, MAX_UNFRAGMENTED_FRAME_BYTES } from './frame-pieces.ts';
-import type { FrameFragment } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
+import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
+import type { FrameFragment } from './frame-pieces.ts';
+import { FrameAssembler, MAX_UNFRAGMENTED_FRAME_BYTES, splitFrame } from './frame-pieces.ts';
 import type { HandshakeRejected } from './handshake.ts';
+import { HEALTHY_TICK_HEARTBEATS, handshakeTimeoutHeartbeats } from './link-tuning.ts';
+import { Outbox } from './outbox.ts';
 import type {
-  LinkCounters,
-  LinkCloseReason,
-  PeerLinkDeps,
   ExpectedPeerIds,
+  LinkCloseReason,
+  LinkCounters,
+  PeerLinkDeps,
   RejectMessage,
 } from './peer-link-deps.ts';
-import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS } from './link-tuning.ts';
-import { Outbox } from './outbox.ts';
-import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
 
 type LinkPhase =
   | { readonly name: 'greeting' }

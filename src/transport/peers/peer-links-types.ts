@@ -1,18 +1,18 @@
 /** The options, events and status of the connections between nodes. */
 import type { Clock } from '../../base/clock.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import type {
   Genesis,
+  JoinRequest,
   PeerHello,
   PeerMessage,
-  JoinRequest,
   PeerStatus,
 } from '../../wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
 import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
-import type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peer-link-deps.ts';
+import type { ExpectedPeerIds, LinkCloseReason, LinkCounters } from './peer-link-deps.ts';
 
 /**
  * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with

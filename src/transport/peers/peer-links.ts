@@ -5,26 +5,25 @@
  */
 import type { Cancel, Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
-import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
-import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
+import { Dialer } from './dialer.ts';
 import {
-  shouldDial,
-  checkHello,
-  type MemberIncarnations,
   checkCertificateNodeId,
   checkCommonFeatureLevel,
+  checkHello,
   createHello,
+  type MemberIncarnations,
+  shouldDial,
 } from './handshake.ts';
-import type { LinkCloseReason, PeerLinkDeps, ExpectedPeerIds } from './peer-link-deps.ts';
-import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS, linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
+import { HEALTHY_TICK_HEARTBEATS, handshakeTimeoutHeartbeats, linkTuning } from './link-tuning.ts';
 import { PeerLink } from './peer-link.ts';
-import { groupAddressesByPeer } from './peer-links-types.ts';
+import type { ExpectedPeerIds, LinkCloseReason, PeerLinkDeps } from './peer-link-deps.ts';
 import type {
   KnownMembers,
   LinkWarning,
@@ -33,7 +32,8 @@ import type {
   PeerLinksStats,
   RejectedPeer,
 } from './peer-links-types.ts';
-import { duplicateNodeWarning, wrongServerWarning, sanitizeWarning, WarningFilter } from './warnings.ts';
+import { groupAddressesByPeer } from './peer-links-types.ts';
+import { duplicateNodeWarning, sanitizeWarning, WarningFilter, wrongServerWarning } from './warnings.ts';
 
 interface PeerState {
   readonly id: string;

@@ -2,8 +2,9 @@
  * Exchanges `peerStatus` messages with the node at one address, on a short-lived connection. Unlike a join request, an
  * exchange ends by itself and changes no membership, and nodes of any cluster respond to it.
  */
-import { systemClock } from '../../base/system-clock.ts';
+
 import type { Cancel } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerStatus } from '../../wire/messages/peer-protocol.ts';

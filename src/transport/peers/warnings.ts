@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from '../../wire/names/endpoints.ts';
+import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { LinkWarning } from './peer-links-types.ts';
 
 const REPEAT_MS = 30_000;

@@ -1,12 +1,13 @@
 /** Connects to another node over WebSocket. */
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
+
 import { systemClock } from '../../base/system-clock.ts';
-import { formatEndpoint, type Endpoint } from '../../wire/names/endpoints.ts';
 import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
-import { systemLookup } from './system-lookup.ts';
+import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { DialedSocket, DialPeer } from './frame-socket.ts';
+import { systemLookup } from './system-lookup.ts';
 import { socketLimits, zeroMask } from './websocket-options.ts';
 
 /** One instance for the whole process, because all look-ups share the threads of Node.js. */

@@ -6,6 +6,7 @@
 import { execFile } from 'node:child_process';
 import dns from 'node:dns';
 import { isIP } from 'node:net';
+
 import { systemClock } from '../../base/system-clock.ts';
 import type { DnsResolver } from '../../wire/names/dns-lookup-queue.ts';
 

@@ -1,6 +1,7 @@
 /** Connects to other nodes over TLS, and closes connections to nodes whose certificate is no longer accepted. */
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, SecureContext } from 'node:tls';
+
 import { QuorateError } from '../../wire/errors.ts';
 import { describeCertificateError } from '../../wire/tls-failures.ts';
 import { dial } from './dial-socket.ts';

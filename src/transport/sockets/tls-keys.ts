@@ -1,8 +1,9 @@
 /** The TLS identity of a process, and the certificates that it accepts. */
 import { constants } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { createSecureContext, TLSSocket } from 'node:tls';
 import type { SecureContext, SecureVersion, TlsOptions } from 'node:tls';
+import { createSecureContext, TLSSocket } from 'node:tls';
+
 import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
 
 /** A process's certificate, its private key and the CA's certificate, each as PEM text. */

@@ -1,7 +1,7 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
+import { invalidArgumentError, QuorateError } from '../errors.ts';
 import { allocateUnsafe } from './allocate.ts';
 import { LONG_KEY_MARKER } from './byte-reader.ts';
-import { QuorateError, invalidArgumentError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 
 const UINT16_MAX = 0xffff;

@@ -3,10 +3,11 @@
  * begins with its type. A received frame is checked against size limits, and each message against its schema (`Shape`).
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
+
 import { allocateUnsafe } from '../bytes/allocate.ts';
+import type { DecodeResult, FrameLimits } from './decoding.ts';
 import { SchemaMismatchError, type Shape } from './shape.ts';
 import { InvalidFrameError, WireReader } from './wire-reader.ts';
-import type { DecodeResult, FrameLimits } from './decoding.ts';
 
 const packr = new Packr({ useRecords: false, useToJSON: false });
 

@@ -2,8 +2,9 @@
  * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take much longer
  * than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128 comparisons each.
  */
+
+import type { DecodeResult, FrameLimits } from './decoding.ts';
 import { readFrameHeader, tryDecode } from './frame.ts';
-import type { FrameLimits, DecodeResult } from './decoding.ts';
 import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 

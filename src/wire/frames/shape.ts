@@ -4,8 +4,8 @@
  * with one shape per message, which the compiler checks against the message types.
  */
 import { isBytes } from '../bytes/is-bytes.ts';
-import type { WireValue } from './wire-value.ts';
 import type { WireReader } from './wire-reader.ts';
+import type { WireValue } from './wire-value.ts';
 
 export interface Shape<T> {
   toWire: (value: T) => WireValue;

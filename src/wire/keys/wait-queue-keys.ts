@@ -10,8 +10,8 @@
  * escaped as %23 and % as %25.
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
-import { invalidArgumentError } from '../errors.ts';
 import { encoder } from '../bytes/text-coders.ts';
+import { invalidArgumentError } from '../errors.ts';
 
 export const WAIT_QUEUE_KINDS = ['lock', 'election', 'semaphore', 'queue'] as const;
 export type WaitQueueKind = (typeof WAIT_QUEUE_KINDS)[number];

@@ -12,11 +12,12 @@
  * Decoding never copies: the `data` of a command is a view of the input. The decoder never throws, and its allocations
  * are proportional to the input's size. It returns null unless the bytes are a contiguous run of log entries.
  */
+
+import { sumBy } from '../../base/sum.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
-import { decodeMembership, encodeMembership } from './membership-codec.ts';
 import { allocateUnsafe } from '../bytes/allocate.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
-import { sumBy } from '../../base/sum.ts';
+import { decodeMembership, encodeMembership } from './membership-codec.ts';
 
 export const ENTRY_HEADER_BYTES = 21;
 const TERM_ID_BYTES = 4;

@@ -17,11 +17,11 @@
  * entry. Operations are validated before they enter the log, so a malformed envelope is a bug, and the decoder throws.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
-import { isPrincipal } from '../names/principals.ts';
+import type { CommittedRequest } from '../../kv/contract/request.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 import { readUtf8, writeAscii } from '../bytes/utf8.ts';
-import type { CommittedRequest } from '../../kv/contract/request.ts';
+import { isPrincipal } from '../names/principals.ts';
+import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
 
 export interface Envelope {
   readonly clusterTimeMs: number;

@@ -19,8 +19,8 @@
 import type { MemberRecord, Membership, Placement, Registration } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
-import { asMemberId } from '../names/member-id.ts';
 import { encoder, strictDecoder } from '../bytes/text-coders.ts';
+import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
 
 export function encodeMembership(membership: Membership): Uint8Array {

@@ -2,6 +2,32 @@
  * Encodes and decodes the messages between a client and a node. Each message type has one entry in the tables below,
  * which lists its fields in wire order. See docs/reference/protocol.md.
  */
+
+import { MAX_CLIENT_FRAME_ELEMENTS } from '../defaults.ts';
+import { QuorateError } from '../errors.ts';
+import type { DecodeResult, FrameLimits } from '../frames/decoding.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import { IncrementalFrameDecoder } from '../frames/incremental-decoder.ts';
+import type { Shape } from '../frames/shape.ts';
+import {
+  bool,
+  bytes,
+  enumShape,
+  int64,
+  integer,
+  list,
+  nullable,
+  optionalTrailing,
+  record,
+  SchemaMismatchError,
+  singleOrListShape,
+  unionByTypeShape,
+} from '../frames/shape.ts';
+import type { WireReader } from '../frames/wire-reader.ts';
+import { peekOperationType } from '../operations/header.ts';
+import { MAX_TXN_ITEMS } from '../operations/txn-decode-budget.ts';
+import { isRenewal } from '../operations/write-priority.ts';
+import { isError } from '../thrown.ts';
 import type {
   AnyQuery,
   ClientLimits,
@@ -9,50 +35,25 @@ import type {
   InvalidRequest,
   ReadLevel,
   ReceivedMessage,
+  RequestedReadLevel,
   ServerMessage,
   Topology,
   TopologyMember,
-  RequestedReadLevel,
   WatchFilter,
 } from './client-protocol.ts';
-import { MAX_CLIENT_FRAME_ELEMENTS } from '../defaults.ts';
-import { QuorateError } from '../errors.ts';
-import { peekOperationType } from '../operations/header.ts';
-import { isRenewal } from '../operations/write-priority.ts';
-import { packFrame, unpackFrame } from '../frames/frame.ts';
-import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
-import { IncrementalFrameDecoder } from '../frames/incremental-decoder.ts';
-import {
-  bool,
-  bytes,
-  int64,
-  integer,
-  list,
-  SchemaMismatchError,
-  nullable,
-  optionalTrailing,
-  enumShape,
-  singleOrListShape,
-  record,
-  unionByTypeShape,
-} from '../frames/shape.ts';
-import type { Shape } from '../frames/shape.ts';
-import type { WireReader } from '../frames/wire-reader.ts';
 import {
   count,
   decodeReadTxn,
   errorCode,
   errorDetails,
+  freeText,
   keyRange,
   name,
   outcome,
   queryResult,
   queryShape,
   response,
-  freeText,
 } from './shared-shapes.ts';
-import { MAX_TXN_ITEMS } from '../operations/txn-decode-budget.ts';
-import { isError } from '../thrown.ts';
 
 /** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);

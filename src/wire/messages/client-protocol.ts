@@ -21,15 +21,15 @@ export type {
   Compare,
   Condition,
   Fence,
+  FencedPrefixWithCreator,
   GetQuery,
   KeyRange,
   KvRecord,
   LeaseInfo,
   Operand,
   Operation,
-  FencedPrefixWithCreator,
-  Query,
   OperationResponse,
+  Query,
   Revision,
   RevisionFilter,
   ScanQuery,
@@ -39,7 +39,6 @@ export type {
   TxnResponse,
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
-
 export { isMetadata, variableBytesOf } from '../../ops/queries.ts';
 export { responseBytes } from '../../ops/response-size.ts';
 

@@ -13,11 +13,11 @@ import {
   list,
   nullable,
   record,
-  SchemaMismatchError,
-  unionByTypeShape,
-  text,
-  type Shape,
   refine,
+  SchemaMismatchError,
+  type Shape,
+  text,
+  unionByTypeShape,
 } from '../frames/shape.ts';
 import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
 import { asMemberId } from '../names/member-id.ts';

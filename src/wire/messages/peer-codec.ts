@@ -6,46 +6,46 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { AppendRejected, AppendResponse, Message, NodeHealth } from '../../raft/contract/message.ts';
 import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../../raft/contract/types.ts';
-import { isPrincipal } from '../names/principals.ts';
-import type { EncodedRequest } from '../log/envelope.ts';
-import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { allocateUnsafe } from '../bytes/allocate.ts';
+import type { DecodeResult, FrameLimits } from '../frames/decoding.ts';
 import { packFrame, packTransientFrame, readFrameHeader, tryDecode, unpackFrame } from '../frames/frame.ts';
+import {
+  bool,
+  bytes,
+  enumShape,
+  int64,
+  isAscending,
+  list,
+  nullable,
+  record,
+  refine,
+  SchemaMismatchError,
+  type Shape,
+  text,
+  throwMismatch,
+  unionByTypeShape,
+} from '../frames/shape.ts';
+import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
+import type { EncodedRequest } from '../log/envelope.ts';
+import { isPrincipal } from '../names/principals.ts';
+import { MAX_INITIAL_RULES_BYTES } from '../node-defaults.ts';
 import type { VersionRange } from '../versions.ts';
-import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
-import { ids, adminTask, adminResult, memberId, membership, zoneName } from './membership-shapes.ts';
-import { STORAGE_RESOURCE_KINDS } from './peer-protocol.ts';
+import { adminResult, adminTask, ids, memberId, membership, zoneName } from './membership-shapes.ts';
 import type {
+  ClusterInitRejection,
   ForwardResult,
   Genesis,
+  InheritedLog,
   InitialVoter,
-  ClusterInitRejection,
   LogTail,
   NamedAddress,
   PeerMessage,
   PeerStatus,
-  SnapshotManifest,
   RecoveryOrigin,
-  InheritedLog,
+  SnapshotManifest,
 } from './peer-protocol.ts';
-import {
-  bool,
-  bytes,
-  int64,
-  isAscending,
-  list,
-  SchemaMismatchError,
-  text,
-  throwMismatch,
-  nullable,
-  enumShape,
-  record,
-  unionByTypeShape,
-  type Shape,
-  refine,
-} from '../frames/shape.ts';
-import { count, errorCode, name, outcome, freeText, principal as principalShape } from './shared-shapes.ts';
-import { MAX_INITIAL_RULES_BYTES } from '../node-defaults.ts';
+import { STORAGE_RESOURCE_KINDS } from './peer-protocol.ts';
+import { count, errorCode, freeText, name, outcome, principal as principalShape } from './shared-shapes.ts';
 
 const PIECE_TAG = 30;
 

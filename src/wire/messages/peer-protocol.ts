@@ -3,8 +3,11 @@
  * the client protocol. Each side first sends `hello`, and no other message is processed until both `hello`s are
  * accepted (transport/peers/handshake.ts).
  */
-import type { Message } from '../../raft/contract/message.ts';
+
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
+import type { Message } from '../../raft/contract/message.ts';
 import type {
   LogIndex,
   LogOutline,
@@ -13,10 +16,8 @@ import type {
   Term,
   TermRun,
 } from '../../raft/contract/types.ts';
-import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
-import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
-import type { Principal } from '../../kv/contract/principal.ts';
+import type { EncodedRequest } from '../log/envelope.ts';
 import type { MemberChange, MemberRejection } from './member-change.ts';
 
 /** The resources that a growing store uses up. */

@@ -1,5 +1,5 @@
-import type { ReadLevel, RequestedReadLevel } from './client-protocol.ts';
 import { invalidArgumentError } from '../errors.ts';
+import type { ReadLevel, RequestedReadLevel } from './client-protocol.ts';
 
 /** Upper limit for `maxStalenessMs`, because the protocol sends it as a signed 32-bit number. */
 const MAX_STALENESS_MS = 2 ** 31 - 1;

@@ -3,47 +3,47 @@ import type {
   AnyQuery,
   AnyQueryResult,
   Failure,
+  FencedPrefixWithCreator,
   GetQuery,
   GetResult,
   KeyRange,
   KvRecord,
   LeaseInfo,
-  FencedPrefixWithCreator,
-  ReadTxn,
   OperationResponse,
-  WriteResolution,
+  ReadTxn,
   RevisionFilter,
   ScanQuery,
   ScanResult,
   SessionInfo,
   StepFailure,
   StepResult,
+  WriteResolution,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '../../ops/index.ts';
 import { QUERY_SPECS, type QueryFields, type QueryName } from '../../ops/queries.ts';
 import type { QueryFieldTypes } from '../../ops/query-spec.ts';
 import { MAX_KEYS_PER_READ } from '../defaults.ts';
-import { isErrorCode, QuorateError, type ErrorCode, type ErrorDetails, type Outcome } from '../errors.ts';
-import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
-import { isPrincipal } from '../names/principals.ts';
-import type { Principal } from '../../kv/contract/principal.ts';
+import { type ErrorCode, type ErrorDetails, isErrorCode, type Outcome, QuorateError } from '../errors.ts';
+import type { FieldShapes, Shape } from '../frames/shape.ts';
 import {
   bool,
   bytes,
+  enumShape,
   int64,
   integer,
   list,
-  SchemaMismatchError,
-  throwMismatch,
   nullable,
-  enumShape,
-  record,
-  text,
-  taggedUnionShape,
   optionalTrailing,
+  record,
+  SchemaMismatchError,
+  taggedUnionShape,
+  text,
+  throwMismatch,
   unionByTypeShape,
 } from '../frames/shape.ts';
-import type { FieldShapes, Shape } from '../frames/shape.ts';
+import { isPrincipal } from '../names/principals.ts';
+import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
 import { isReadOnly } from '../operations/txn-check.ts';
 
 export const count: Shape<number> = integer();

@@ -1,8 +1,8 @@
 /** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
+import type { DecodeResult, FrameLimits } from '../frames/decoding.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
-import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
-import { bytes, nullable, unionByTypeShape, type Shape } from '../frames/shape.ts';
+import { bytes, nullable, type Shape, unionByTypeShape } from '../frames/shape.ts';
 import { count, kvRecord } from './shared-shapes.ts';
 
 /**

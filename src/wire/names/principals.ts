@@ -3,9 +3,9 @@
  * Such a string contains only printable ASCII, so its length equals its size in bytes, and it cannot contain terminal
  * escapes.
  */
-import type { Principal, ClientPrincipal } from '../../kv/contract/principal.ts';
-import { ipv4AddressOrIpv6Prefix } from './networks.ts';
+import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import { encoder } from '../bytes/text-coders.ts';
+import { ipv4AddressOrIpv6Prefix } from './networks.ts';
 
 /**
  * Maximum length of a client identity such as `user:app`, in characters; longer names are truncated. Any certificate

@@ -12,8 +12,8 @@
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { allocateUnsafe } from '../bytes/allocate.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
-import { type DecodeOutcome, type OperationLimits, decodeFailure } from './decode-result.ts';
 import { invalidArgumentError } from '../errors.ts';
+import { type DecodeOutcome, decodeFailure, type OperationLimits } from './decode-result.ts';
 import { ACKNOWLEDGED_FORMAT as FORMAT, ACKNOWLEDGEMENT_BYTES as HEADER_BYTES } from './header.ts';
 import { readOperation } from './operation-codec.ts';
 

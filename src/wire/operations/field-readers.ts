@@ -1,17 +1,17 @@
 /** Decodes and validates the fields of an operation, by their types. field-writers.ts describes the bytes. */
 import { MAX_TTL_MS } from '../../ops/expiry.ts';
-import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/index.ts';
-import type { Bytes, Condition } from '../../ops/records.ts';
+import { type FieldTypes, OPS, type Operation, type OpName } from '../../ops/index.ts';
 import { isQueuePrefix, MAX_DELAY_MS, QUEUE_SUFFIX_BYTES } from '../../ops/queue-records.ts';
+import type { Bytes, Condition } from '../../ops/records.ts';
 import { JOB_OUTCOMES, MAX_NOTE_BYTES, type OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import {
   checkKeyLength,
   checkValueSize,
-  type DecodeOutcome,
-  type OperationLimits,
-  decodeFailure,
   type DecodeFailure,
+  type DecodeOutcome,
+  decodeFailure,
+  type OperationLimits,
 } from './decode-result.ts';
 import {
   FLAG_FENCE,

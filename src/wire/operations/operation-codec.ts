@@ -12,19 +12,19 @@
  * A plain put, which has neither flags nor conditions, is the most frequent operation and takes a shortcut in both
  * directions. Decoded keys and values are views of the input.
  */
-import { type Operation, OPS, type PutOperation, SPECS } from '../../ops/index.ts';
+import { OPS, type Operation, type PutOperation, SPECS } from '../../ops/index.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
+import { isBytes } from '../bytes/is-bytes.ts';
 import { invalidArgumentError } from '../errors.ts';
-import { MAX_CONDITIONS, decodeConditions, writeCondition } from './condition-codec.ts';
-import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
+import { decodeConditions, MAX_CONDITIONS, writeCondition } from './condition-codec.ts';
 import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
+import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
-import { FLAGS_OFFSET, OPERATION_FORMAT, HEADER_BYTES, operationTypeFromTag } from './header.ts';
+import { FLAGS_OFFSET, HEADER_BYTES, OPERATION_FORMAT, operationTypeFromTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
-import { isBytes } from '../bytes/is-bytes.ts';
 
 /** The length prefixes of a key and a value. */
 const PUT_LENGTHS_BYTES = 6;

@@ -11,11 +11,11 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { hasDynamicKeys, declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+import type { TextRange } from '../../kv/tables/key-text.ts';
 import { isRead } from '../../ops/index.ts';
+import { declaredKeyAccessesOf, hasDynamicKeys, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type { ErrorCode } from '../errors.ts';
 import { checkTxnDepth, checkTxnItems, maxTxnItems } from './txn-decode-budget.ts';
-import type { TextRange } from '../../kv/tables/key-text.ts';
 
 export interface TxnRejection {
   readonly code: ErrorCode;

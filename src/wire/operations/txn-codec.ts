@@ -18,10 +18,10 @@ import type {
   Bytes,
   Compare,
   GetQuery,
+  HistoricalQuery,
   KeyRange,
   Operand,
   Operation,
-  HistoricalQuery,
   ScanQuery,
   TxnOperation,
   TxnStep,
@@ -30,8 +30,8 @@ import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import { limitedPartOfBound } from '../keys/ranges.ts';
-import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
+import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import { REVISION_BOUNDS } from './revision-bounds.ts';
 import type { TxnDecodeBudget } from './txn-decode-budget.ts';
 

@@ -4,7 +4,7 @@
  */
 import { shellQuote } from '../bytes/printable.ts';
 import { detectEncoding } from '../bytes/text-file.ts';
-import { QuorateError, invalidArgumentError } from '../errors.ts';
+import { invalidArgumentError, QuorateError } from '../errors.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
 export const FILE_TYPE_DETECTION_BYTES = 4_096;

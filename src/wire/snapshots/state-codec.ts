@@ -22,18 +22,19 @@
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
  * All other fields are 8-byte big-endian numbers; ids and leases are signed.
  */
-import type { Principal } from '../../kv/contract/principal.ts';
+
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { ImportProgress, StateRow } from '../../kv/contract/state-row.ts';
 import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
-import { isPrincipal } from '../names/principals.ts';
 import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
+import { lenientDecoder } from '../bytes/text-coders.ts';
 import { QuorateError } from '../errors.ts';
 import { unpackFrame } from '../frames/frame.ts';
 import { nullable, type Shape } from '../frames/shape.ts';
 import { response } from '../messages/shared-shapes.ts';
-import { lenientDecoder } from '../bytes/text-coders.ts';
+import { isPrincipal } from '../names/principals.ts';
 
 export const STATE_FORMAT = 4;
 const FORMAT_BYTES = 1;

@@ -12,19 +12,19 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import type { KeyLifetime } from '../../ops/records.ts';
+import { LONG_KEY_MARKER } from '../bytes/byte-reader.ts';
+import { encoder } from '../bytes/text-coders.ts';
+import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
 import {
-  STATE_FORMAT,
   IMPORT_PHASES,
-  storedResponse,
-  ROW_KIND,
   LENGTH_PREFIX_BYTES,
   MAX_ROW_BYTES,
+  ROW_KIND,
+  STATE_FORMAT,
+  storedResponse,
 } from './state-codec.ts';
-import { LONG_KEY_MARKER } from '../bytes/byte-reader.ts';
-import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
-import { encoder } from '../bytes/text-coders.ts';
 
 /** The space for a row without its value, in bytes. */
 const HEAD_BYTES = 2 * 2 ** 16;

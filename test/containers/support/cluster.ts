@@ -4,13 +4,13 @@ import path from 'node:path';
 
 import { Deployment } from '../../../src/testing/containers/deployment.ts';
 import type { Pod } from '../../../src/testing/containers/pod.ts';
+import { clusterOfTest, type Status } from '../../support/cluster.ts';
 import { nodeImage } from '../../support/engine/provided.ts';
+import { type FaultNode, SUPPORTED, unsupported } from '../../support/faults/faultable-cluster.ts';
 import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import type { Backend, Faults } from '../../support/harness/backend.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
-import { clusterOfTest, type Status } from '../../support/cluster.ts';
-import { SUPPORTED, type FaultNode, unsupported } from '../../support/faults/faultable-cluster.ts';
 import { containerCapabilities } from './capabilities.ts';
 import { diskOptions } from './disk.ts';
 import { ContainerHost } from './host.ts';

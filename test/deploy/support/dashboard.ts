@@ -1,12 +1,11 @@
 /** Runs the queries of the shipped dashboard in a real Prometheus, as Grafana would. */
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-
 import * as v from 'valibot';
 
 import type { Cluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { readText, ROOT } from '../../tidy/repository.ts';
+import { ROOT, readText } from '../../tidy/repository.ts';
 import { startProgram } from './program.ts';
 
 const panelSchema = v.object({

@@ -5,8 +5,8 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { CommandFailed, run } from '../../support/engine/command.mjs';
 import type { Cluster } from '../../support/cluster.ts';
+import { CommandFailed, run } from '../../support/engine/command.mjs';
 
 const MINUTES = 45;
 /** Counters, and the size of the store. Every other series keeps its last value. */

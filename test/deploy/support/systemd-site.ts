@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { programFiles } from '../../../src/testing/containers/image-files.ts';
-import { attempt, run } from '../../support/engine/command.mjs';
 import { LABEL } from '../../support/engine/cleanup.mjs';
+import { attempt, run } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT } from '../../tidy/repository.ts';

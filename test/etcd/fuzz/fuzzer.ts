@@ -4,16 +4,17 @@
  *
  *   epoch   open watches ─► rounds of writes and reads ─► compare the events ─► compaction, locks, maintenance
  */
-import { Random } from '../../support/random.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+
 import { METHODS_BY_GRPC_PATH } from '../../../src/etcd/methods/method-table.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { EmptyMessage } from '../../../src/etcd/schema/cluster.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Random } from '../../support/random.mjs';
 import {
-  comparable,
   type Comparison,
+  comparable,
   type Difference,
   inGatewayForm,
   isRejection,
@@ -23,7 +24,7 @@ import {
 import { bytes } from '../support/requests.ts';
 import { isLeftOut, listedRejection, mayBeRejected, withoutListed } from './differences.ts';
 import { exact, type Fields, IDS, Requests, writes } from './requests.ts';
-import { responseOf, type EtcdCall } from './transports.ts';
+import { type EtcdCall, responseOf } from './transports.ts';
 import { WatchLog } from './watch-log.ts';
 
 type Rpc = EtcdCall['rpc'];

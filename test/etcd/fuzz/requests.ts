@@ -1,7 +1,8 @@
 /** Generates well-formed requests from the tables of etcd's messages, with extreme values in every field. */
-import type { Random } from '../../support/random.mjs';
+
 import { MessageType, type NamedField } from '../../../src/etcd/protobuf/message.ts';
 import * as types from '../../../src/etcd/protobuf/types.ts';
+import type { Random } from '../../support/random.mjs';
 import { bytes } from '../support/requests.ts';
 
 /** A request in which 64-bit numbers are bigints and enums are numbers, so that it can hold any value. */

@@ -1,9 +1,9 @@
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { Event } from '../../../src/etcd/schema/kv.ts';
 import type { WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import type { EtcdConnection, Stream } from '../../support/etcd/connection.ts';
 import { WATCH } from '../../support/etcd/methods.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { exact, type Fields } from './requests.ts';
 
 /** Collects what the watches of one stream report. Unlike `Transcript`, it works for watches that never get an event. */

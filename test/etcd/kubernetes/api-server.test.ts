@@ -6,7 +6,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
-
 import { beforeAll, expect, test } from 'vitest';
 
 import { milliseconds, report } from '../../support/report.ts';

@@ -9,7 +9,6 @@
  * @module-tag prometheus
  */
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
-
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 
 import { linesOf } from '../../support/engine/command.mjs';

@@ -8,7 +8,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { beforeAll, expect, test } from 'vitest';
 
 import { report } from '../../support/report.ts';

@@ -8,15 +8,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-
 import { beforeAll, expect, test } from 'vitest';
 
 import { run } from '../../support/engine/command.mjs';
-import { etcdToCompareAccess } from '../../support/programs/newest-etcd.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
+import { etcdToCompareAccess } from '../../support/programs/newest-etcd.mjs';
 import { milliseconds, report } from '../../support/report.ts';
-import { ApiLoad } from './support/api-load.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
+import { ApiLoad } from './support/api-load.ts';
 import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
 import { flags, networkOfFile } from './support/network.ts';
 import { peerUrlOf, Store } from './support/store.ts';

@@ -6,7 +6,6 @@
  * @module-tag kubernetes
  */
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { beforeAll, expect } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';

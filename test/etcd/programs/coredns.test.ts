@@ -4,11 +4,10 @@
  */
 import { Resolver } from 'node:dns/promises';
 import path from 'node:path';
-
 import { expect } from 'vitest';
 
-import { freePorts } from '../../support/harness/free-ports.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { freePorts } from '../../support/harness/free-ports.mjs';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { ROOT } from '../../tidy/repository.ts';
 import { pathOf, startProgram, workThroughKills } from './support.ts';

@@ -4,14 +4,14 @@
  */
 import { expect } from 'vitest';
 
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { etcdToCompareAccess } from '../../support/programs/newest-etcd.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { keys, put } from '../support/requests.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { EtcdConnection } from '../../support/etcd/connection.ts';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, WATCH } from '../../support/etcd/methods.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { etcdToCompareAccess } from '../../support/programs/newest-etcd.mjs';
 import { testOverTrials } from '../../support/trials/trials.ts';
+import { keys, put } from '../support/requests.ts';
 import { startProgram, workThroughKills } from './support.ts';
 
 testOverTrials(

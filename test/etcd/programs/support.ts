@@ -1,12 +1,11 @@
 import path from 'node:path';
-
 import { onTestFailed, onTestFinished } from 'vitest';
 
+import type { Cluster, LocalNode } from '../../support/cluster.ts';
 import { ProcessGroup } from '../../support/harness/process-group.mjs';
 import { type Command, SupervisedProcess } from '../../support/harness/supervised-process.mjs';
-import { CLIENTS_OF_ETCD, provideFromConda } from '../../support/programs/conda-programs.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import type { Cluster, LocalNode } from '../../support/cluster.ts';
+import { CLIENTS_OF_ETCD, provideFromConda } from '../../support/programs/conda-programs.mjs';
 
 /** The jobs that must succeed before the first kill, and after each. */
 const JOBS_BETWEEN_KILLS = 5;

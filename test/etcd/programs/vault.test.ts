@@ -4,13 +4,12 @@
  */
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-
 import { expect } from 'vitest';
 
-import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { pathOf, startProgram, workThroughKills } from './support.ts';
 

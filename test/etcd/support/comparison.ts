@@ -1,10 +1,11 @@
 /** Sends the same requests to etcd and Quorate, and collects the differences between their responses. */
-import { Cluster } from '../../support/harness/cluster.mjs';
+
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import { EtcdConnection, Rejection } from '../../support/etcd/connection.ts';
 import { DELETE, PUT, type Rpc } from '../../support/etcd/methods.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
 import { EtcdProcess } from './etcd-process.ts';
 import { Transcript } from './transcript.ts';
 

@@ -7,6 +7,7 @@ import {
   type IncomingHttpHeaders,
   type ServerHttp2Stream,
 } from 'node:http2';
+
 import { type KeyValue, RangeRequest, RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
 

@@ -1,8 +1,8 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { LocalNode } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 /** The arguments to reach these nodes. */
 export function endpointsFor(nodes: readonly LocalNode[]): string {

@@ -2,14 +2,11 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Settings } from 'node:http2';
-import { Agent, request, type RequestOptions } from 'node:https';
+import { Agent, type RequestOptions, request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-
 import { expect } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
@@ -17,6 +14,8 @@ import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
 import { parseRulesFile, rulesFromFile } from '../../../src/server/access/authorization/rules-parser.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */
 export interface Fields {

@@ -1,20 +1,20 @@
 import { afterAll } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
 import { containerCapabilities } from '../../containers/support/capabilities.ts';
 import { startInContainers } from '../../containers/support/cluster.ts';
+import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
+import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
-import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
-import { publishMatrix } from '../../support/scenarios/publish.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
 import type { RunnableRow } from '../../support/scenarios/publish.ts';
-import { addResults, CLUSTERS } from '../../support/scenarios/results.ts';
+import { publishMatrix } from '../../support/scenarios/publish.ts';
 import type { ClusterKind } from '../../support/scenarios/results.ts';
-import { testScenario } from '../../support/scenarios/scenario-test.ts';
+import { addResults, CLUSTERS } from '../../support/scenarios/results.ts';
 import type { Report, StartCluster } from '../../support/scenarios/scenario.ts';
-import { ROWS } from './rows.ts';
+import { testScenario } from '../../support/scenarios/scenario-test.ts';
 import type { ScenarioRow } from './rows.ts';
+import { ROWS } from './rows.ts';
 
 const START: Readonly<Record<ClusterKind, StartCluster>> = {
   processes: (plan) => Cluster.start(withFaults(plan)),

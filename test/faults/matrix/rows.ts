@@ -1,16 +1,41 @@
 /** The fault matrix (docs/internals/fault-matrix.md): each row is a scenario, or contains the reason why there is none. */
+
 import {
-  allKilled,
-  crashedAtEachSync,
-  crashLoop,
-  followerKilled,
-  leaderBusy,
-  leaderKilled,
-  leaderPaused,
-  leaderPausedLong,
-  majorityPaused,
-  rollingRestart,
-} from '../../support/scenarios/processes.ts';
+  compactionUnderReads,
+  corruptedLog,
+  corruptedSnapshot,
+  corruptedVote,
+  directoryDeleted,
+  lyingDisk,
+  olderCopy,
+  snapshotInterrupted,
+  tornWrite,
+} from '../../support/scenarios/directories.ts';
+import { combinedFaults, malformedInput, overload } from '../../support/scenarios/hostile-clients.ts';
+import {
+  clockDrifts,
+  leasesAcrossFailover,
+  leasesTogether,
+  leasesUnderAll,
+} from '../../support/scenarios/leases.ts';
+import { cutMidFrame, flapping, halfOpen, late, lossy, narrow, slow } from '../../support/scenarios/links.ts';
+import { holderPaused } from '../../support/scenarios/locks.ts';
+import {
+  clocksJump,
+  disksFill,
+  powerCutAll,
+  slowFollower,
+  suspended,
+  syncFails,
+  syncStalls,
+} from '../../support/scenarios/machines.ts';
+import { idleWatchers, stalledWatcher } from '../../support/scenarios/many-watches.ts';
+import {
+  directoryTwice,
+  nodeTwice,
+  settingMismatches,
+  wrongCluster,
+} from '../../support/scenarios/operators.ts';
 import {
   bridged,
   chained,
@@ -24,47 +49,23 @@ import {
   quorumLost,
   rejoined,
 } from '../../support/scenarios/partitions.ts';
-import { cutMidFrame, flapping, halfOpen, late, lossy, narrow, slow } from '../../support/scenarios/links.ts';
 import {
-  clocksJump,
-  disksFill,
-  powerCutAll,
-  slowFollower,
-  suspended,
-  syncFails,
-  syncStalls,
-} from '../../support/scenarios/machines.ts';
-import {
-  compactionUnderReads,
-  directoryDeleted,
-  lyingDisk,
-  olderCopy,
-  snapshotInterrupted,
-  corruptedLog,
-  corruptedSnapshot,
-  corruptedVote,
-  tornWrite,
-} from '../../support/scenarios/directories.ts';
-import { combinedFaults, malformedInput, overload } from '../../support/scenarios/hostile-clients.ts';
-import {
-  directoryTwice,
-  nodeTwice,
-  settingMismatches,
-  wrongCluster,
-} from '../../support/scenarios/operators.ts';
-import {
-  clockDrifts,
-  leasesAcrossFailover,
-  leasesTogether,
-  leasesUnderAll,
-} from '../../support/scenarios/leases.ts';
-import { holderPaused } from '../../support/scenarios/locks.ts';
-import { lorises } from '../../support/scenarios/slowloris.ts';
-import { idleWatchers, stalledWatcher } from '../../support/scenarios/many-watches.ts';
-import { exactlyOnce } from '../../support/scenarios/sessions.ts';
-import { restored, wrongState } from '../../support/scenarios/states.ts';
+  allKilled,
+  crashedAtEachSync,
+  crashLoop,
+  followerKilled,
+  leaderBusy,
+  leaderKilled,
+  leaderPaused,
+  leaderPausedLong,
+  majorityPaused,
+  rollingRestart,
+} from '../../support/scenarios/processes.ts';
 import type { ClusterKind } from '../../support/scenarios/results.ts';
 import type { Scenario } from '../../support/scenarios/scenario.ts';
+import { exactlyOnce } from '../../support/scenarios/sessions.ts';
+import { lorises } from '../../support/scenarios/slowloris.ts';
+import { restored, wrongState } from '../../support/scenarios/states.ts';
 
 export interface ScenarioRow {
   readonly type: 'scenario';

@@ -1,20 +1,19 @@
 import { appendFile } from 'node:fs/promises';
-
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { startInContainers } from '../../containers/support/cluster.ts';
 import { containerCapabilities } from '../../containers/support/capabilities.ts';
+import { startInContainers } from '../../containers/support/cluster.ts';
+import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
 import { reportLines } from '../../support/scenarios/report-lines.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { StartCluster } from '../../support/scenarios/scenario.ts';
-import { soakResultOf } from '../../support/soak/soak-result.ts';
-import { generatePlan, planLines } from '../../support/soak/plan.ts';
-import { soakScenario } from '../../support/soak/soak-scenario.ts';
 import { failuresIn } from '../../support/scenarios/scenario.ts';
+import { generatePlan, planLines } from '../../support/soak/plan.ts';
+import { soakResultOf } from '../../support/soak/soak-result.ts';
+import { soakScenario } from '../../support/soak/soak-scenario.ts';
 
 /** The options of a lane, set by scripts/campaigns/soak.mjs. */
 interface Lane {

@@ -4,13 +4,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createContext, runInContext } from 'node:vm';
 import { gzipSync } from 'node:zlib';
-
-import { build, transform, type BuildResult } from 'esbuild';
+import { type BuildResult, build, transform } from 'esbuild';
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { connect } from '../../../src/client/index.browser.ts';
-import { getResponse, record, ScriptedNode, putResponse } from '../../unit/client/scripted-node.ts';
+import { getResponse, putResponse, record, ScriptedNode } from '../../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
 const MAX_GZIP_KIB = 81;

@@ -2,16 +2,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
-
 import { build, transform } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
+import { startCluster } from '../../support/cluster.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { freePorts } from '../../support/harness/free-ports.mjs';
-import { provideRuntimes, RUNTIMES, VERSIONS } from '../../support/programs/javascript-runtimes.mjs';
 import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { startCluster } from '../../support/cluster.ts';
-import { installBothPackages, type InstalledPackage } from '../../support/installed-package.ts';
+import { type InstalledPackage, installBothPackages } from '../../support/installed-package.ts';
+import { provideRuntimes, RUNTIMES, VERSIONS } from '../../support/programs/javascript-runtimes.mjs';
 import { readText } from '../../tidy/repository.ts';
 
 const PACKAGES = ['quorate', 'quorate-client'];

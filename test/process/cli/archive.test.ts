@@ -4,7 +4,6 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import { filterFilesByKind } from '../../../src/server/restore/archive/archive-directory.ts';
 import { findRanges, readCatalog } from '../../../src/server/restore/archive/catalog.ts';
@@ -17,6 +16,7 @@ import {
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { replayDirectory } from '../../../src/server/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { startZones } from '../../support/zones.ts';

@@ -9,8 +9,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { initWhile } from '../../support/harness/status.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));

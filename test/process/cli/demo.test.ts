@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
-import { freePorts, isFree } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { attempt } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
-import { readText, ROOT } from '../../tidy/repository.ts';
+import { freePorts, isFree } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { ROOT, readText } from '../../tidy/repository.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const CTRL_C = '\u0003';

@@ -1,9 +1,9 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 const ALLOWED = { env: { QUORATE_DRILLS: 'true' } };

@@ -2,18 +2,17 @@
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect, json, QuorateError } from '../../../src/client/index.ts';
-import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
+import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { ERROR_CODES } from '../../../src/wire/errors.ts';
-import { startCluster, type Database } from '../../support/cluster.ts';
+import { type Database, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate } from './cli-process.ts';
 
 type Calls = Readonly<Record<string, (db: Database) => Promise<unknown>>>;

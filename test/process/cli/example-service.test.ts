@@ -6,7 +6,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 
-import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
+import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT } from '../../tidy/repository.ts';
 import { RunningCommand } from './cli-process.ts';

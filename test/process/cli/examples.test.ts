@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
 import { RunningCommand } from './cli-process.ts';
 
 /** Starts one copy of an example as its README does. */

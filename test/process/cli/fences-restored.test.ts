@@ -3,8 +3,8 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
-import { planCluster, startCluster, type Cluster } from '../../support/cluster.ts';
+import { toSequentialKey, waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
+import { type Cluster, planCluster, startCluster } from '../../support/cluster.ts';
 import { WireClient } from '../../support/wire-client.ts';
 import { quorate } from './cli-process.ts';
 

@@ -7,10 +7,10 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
+import { endpointsOf } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startZones, type Zones } from '../../support/zones.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 

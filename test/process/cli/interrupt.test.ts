@@ -9,10 +9,10 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
-import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { findProgram } from '../../support/engine/system-packages.mjs';
+import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
+import { initWhile } from '../../support/harness/status.mjs';
 import { knownStatus } from '../../support/known-status.ts';
 import { RunningCommand } from './cli-process.ts';
 

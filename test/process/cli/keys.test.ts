@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { quorate } from './cli-process.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from './cli-process.ts';
 
 let cluster: Cluster;
 const env: Record<string, string> = {};

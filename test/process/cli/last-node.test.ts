@@ -3,9 +3,9 @@ import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp } from '../../support/agreement.ts';
-import { startCluster, type LocalNode } from '../../support/cluster.ts';
+import { type LocalNode, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 import { quorate } from './cli-process.ts';

@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
 import { RunningCommand } from './cli-process.ts';
 
 /** A renewal may be two seconds late before the lease ends. */

@@ -1,5 +1,6 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
+
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { quorate } from './cli-process.ts';
 

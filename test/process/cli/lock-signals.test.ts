@@ -8,11 +8,11 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { Cluster as AnyCluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
+import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
 import { CLIENTS } from '../../support/faults/peer-network.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
+import { Cluster as AnyCluster } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));

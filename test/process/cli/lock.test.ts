@@ -1,8 +1,7 @@
 import { hostname } from 'node:os';
-
 import { expect, test } from 'vitest';
 
-import { planCluster, startCluster, type Database } from '../../support/cluster.ts';
+import { type Database, planCluster, startCluster } from '../../support/cluster.ts';
 import { waitForContenders } from '../../support/wait-queues.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 

@@ -11,8 +11,8 @@ import { WebSocket, WebSocketServer } from 'ws';
 
 import { decodeClientFrame, decodeServerFrame } from '../../../src/wire/messages/client-codec.ts';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
-import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 
 /** Decides whether the response to a change is lost. `kind` is its path or its operation. */
 export type Loses = (kind: string) => boolean;

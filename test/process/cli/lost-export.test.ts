@@ -9,9 +9,9 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import type { Db } from '../../../src/client/index.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp } from '../../support/agreement.ts';
 import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT } from '../../tidy/repository.ts';
 import { quorate } from './cli-process.ts';
 import { codeBelow } from './operations/page.ts';

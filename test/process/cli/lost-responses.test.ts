@@ -8,7 +8,7 @@ import { EXIT } from '../../../src/cli/terminal/exit-codes.ts';
 import { type Cluster, type Database, planCluster, startCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
-import { quorate, type CommandResult } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 import { GRPC_MARK, startLossyProxy } from './lossy-proxy.ts';
 
 /** Which responses are lost: the first to each kind of change, or every one. */

@@ -7,10 +7,10 @@ import { cp, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
+import { endpointsOf } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 const PATIENT = { timeoutMs: 30_000 };

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 test.each([{ tls: false }, { tls: true }])(

@@ -3,11 +3,10 @@
  * @module-tag long
  */
 import { rm } from 'node:fs/promises';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate } from './cli-process.ts';
 
 interface Listed {

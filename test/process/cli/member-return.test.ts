@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
+import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { startCluster, type Cluster, type LocalNode } from '../../support/cluster.ts';
-import { quorate, type CommandResult } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 
 /** Runs a command with the current endpoints of the cluster. */
 async function typed({ endpoints }: Cluster, line: string): Promise<CommandResult> {

@@ -1,8 +1,8 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 

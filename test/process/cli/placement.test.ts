@@ -1,8 +1,8 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 test('a placement is checked, set, kept through changes of members, and cleared', async () => {

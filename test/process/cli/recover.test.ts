@@ -5,10 +5,10 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { sendRecoveryRequest } from '../../../src/cli/recover/recover.ts';
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
+import { endpointsOf } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 

@@ -2,9 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { FailoverRecord } from '../../../src/admin/event-log.ts';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate } from './cli-process.ts';
 
 test('the report contains each lost leader, and no transfers', async () => {

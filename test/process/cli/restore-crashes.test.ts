@@ -7,13 +7,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import {
-  openOfflineDirectory,
   checkNodeCanStart,
+  openOfflineDirectory,
 } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { Machine } from '../../support/faults/machine.ts';
+import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import { put, Store } from '../../unit/kv/store.ts';
 import { backupOf } from '../../unit/server/restore/backups/backup-files.ts';
 import { quorate } from './cli-process.ts';

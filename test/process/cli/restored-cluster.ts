@@ -1,6 +1,6 @@
 import path from 'node:path';
 
-import { planCluster, type Cluster } from '../../support/cluster.ts';
+import { type Cluster, planCluster } from '../../support/cluster.ts';
 
 /** Prepares a cluster without starting it, and returns the command that restores a backup into its directories. */
 export async function planRestored(file: string, old: Cluster, dir = 'restored') {

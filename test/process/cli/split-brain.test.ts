@@ -8,8 +8,8 @@ import path from 'node:path';
 import { connect } from 'quorate';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 

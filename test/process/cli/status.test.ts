@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, test } from 'vitest';
 
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { startCluster } from '../../support/cluster.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 /** Browsers and `fetch` reject this port, but a node can use it. */

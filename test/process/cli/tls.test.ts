@@ -3,11 +3,10 @@ import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { initWhile } from '../../support/harness/status.mjs';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {

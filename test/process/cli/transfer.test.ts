@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
-import { quorate } from './cli-process.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
+import { quorate } from './cli-process.ts';
 
 testOverTrials(
   'transfer moves the leadership back and forth under load, and no call fails',

@@ -1,6 +1,7 @@
 import path from 'node:path';
-import { chromium, type Browser, type Page } from 'playwright-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
 import { expect } from 'vitest';
+
 import { findProgram } from '../../support/engine/system-packages.mjs';
 
 /** Prevents the browser's own network requests. */

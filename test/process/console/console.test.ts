@@ -6,11 +6,12 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/harness/cluster.mjs';
+
 import { connect, type Db } from '../../../src/client/index.ts';
-import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { click, checkLayout, openBrowser, waitForText } from './browser.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { quorate } from '../cli/cli-process.ts';
+import { checkLayout, click, openBrowser, waitForText } from './browser.ts';
 
 const MANY_KEYS = 100_000;
 const KEYS_IN_TXN = 100;

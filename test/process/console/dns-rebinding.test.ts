@@ -3,6 +3,7 @@
  * @module-tag chromium
  */
 import { expect, test } from 'vitest';
+
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { ADMIN_REQUEST_HEADER, CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { startCluster } from '../../support/cluster.ts';

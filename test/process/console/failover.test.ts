@@ -4,12 +4,13 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/harness/cluster.mjs';
+
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
-import { openBrowser, waitForText, TOLERATES_ONE } from './browser.ts';
+import { quorate } from '../cli/cli-process.ts';
+import { openBrowser, TOLERATES_ONE, waitForText } from './browser.ts';
 
 let browser: Browser;
 /** For all tests that need no special cluster. The last one of them kills its leader. */

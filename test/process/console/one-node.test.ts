@@ -9,11 +9,12 @@ import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { quorate } from '../cli/cli-process.ts';
-import { click, checkLayout, openBrowser, waitForText, TOLERATES_ONE } from './browser.ts';
+import { checkLayout, click, openBrowser, TOLERATES_ONE, waitForText } from './browser.ts';
 
 let browser: Browser;
 

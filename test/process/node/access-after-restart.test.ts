@@ -7,11 +7,12 @@ import { request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { quorate } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from '../cli/cli-process.ts';
 
 const NO_SPACE = ['--disk-reserve-bytes', String(2 ** 40)];
 const AS_PEER = {

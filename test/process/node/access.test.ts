@@ -5,10 +5,11 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { connect, type ConnectOptions, QuorateError } from '../../../src/client/index.ts';
-import { quorate, RunningCommand } from '../cli/cli-process.ts';
+
+import { type ConnectOptions, connect, QuorateError } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate, RunningCommand } from '../cli/cli-process.ts';
 
 const RULES = `
 user app     readwrite app/*  read shared/*  lock nightly

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+
 import { runCli } from '../../../src/cli/program.ts';
 import * as browser from '../../../src/client/index.browser.ts';
 import * as sdk from '../../../src/client/index.ts';

@@ -6,13 +6,12 @@
 import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
 import { systemClock } from '../../../src/base/system-clock.ts';
+import { AuditFile } from '../../../src/server/access/audit/audit-file.ts';
 import { Leftovers } from '../../support/harness/leftovers.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { AuditFile } from '../../../src/server/access/audit/audit-file.ts';
 import { SmallDisk } from '../../support/small-disk.ts';
 
 const RECORDS = 1_000;

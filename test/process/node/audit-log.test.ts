@@ -6,15 +6,14 @@ import { readFile, stat } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { derivePasswordKey } from '../../../src/server/access/authentication/passwords.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
-import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from '../cli/cli-process.ts';
 
 test('the audit log names the principals that logged in, wrote, read, were rejected or administered, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });

@@ -1,19 +1,18 @@
 /** @module-tag long */
 import { cp, rm } from 'node:fs/promises';
-
 import { expect, test } from 'vitest';
 
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import {
-  planCluster,
-  startCluster,
   type Cluster,
   type Database,
   type LocalNode,
+  planCluster,
+  startCluster,
 } from '../../support/cluster.ts';
+import { startArgs } from '../../support/harness/local-node.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 test('a wiped node does not vote before it has caught up, whatever its role was', async () => {
   await using cluster = await startCluster();

@@ -1,16 +1,17 @@
 /** @module-tag long */
-import { expect, test } from 'vitest';
-import type { TestContext } from 'vitest';
 
+import type { TestContext } from 'vitest';
+import { expect, test } from 'vitest';
+
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/mutants/canaries.mjs';
+import { editsOf } from '../../sim/mutants/mutant.mjs';
+import { withFaults } from '../../support/faults/with-faults.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { Build } from '../../support/mutation/build.mjs';
-import { editsOf } from '../../sim/mutants/mutant.mjs';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/mutants/canaries.mjs';
-import { withFaults } from '../../support/faults/with-faults.ts';
 import { powerCutAfterFakeSyncs } from '../../support/scenarios/machines.ts';
 import { leaderInboundBlocked, leaderIsolated } from '../../support/scenarios/partitions.ts';
-import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { RunOptions } from '../../support/scenarios/run-scenario.ts';
+import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts';
 
 /**

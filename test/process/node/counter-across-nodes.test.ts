@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
-import { startCluster, type Cluster, type LocalNode } from '../../support/cluster.ts';
-import { Milestones, type Milestone } from '../../support/milestones.ts';
+import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
+import { type Milestone, Milestones } from '../../support/milestones.ts';
 import { milliseconds, report } from '../../support/report.ts';
 import { WireClient } from '../../support/wire-client.ts';
 import { get, increment, valueIn } from '../../support/wire-requests.ts';

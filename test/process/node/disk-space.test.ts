@@ -6,15 +6,15 @@ import { randomBytes } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
 import type { Cluster, Database, LocalNode } from '../../support/cluster.ts';
+import { ClusterOnDisks } from '../../support/cluster-on-disks.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { milliseconds, report } from '../../support/report.ts';
-import { quorate } from '../cli/cli-process.ts';
-import { ClusterOnDisks } from '../../support/cluster-on-disks.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
+import { quorate } from '../cli/cli-process.ts';
 
 const MIB = 1_024 * 1_024;
 const RESERVE = 64 * MIB;

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
 
-import { freePorts } from '../../support/harness/free-ports.mjs';
 import { connect } from '../../../src/client/index.ts';
 import type { SettingKey } from '../../../src/server/config/setting-definitions.ts';
 import { type NodeSettingOptions, startNode } from '../../../src/server/index.ts';
+import { freePorts } from '../../support/harness/free-ports.mjs';
 
 let data: string;
 

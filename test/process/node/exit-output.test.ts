@@ -2,21 +2,22 @@
  * Tests the last output of commands before they end, with slow readers and full disks.
  * @module-tag long
  */
-import { spawn } from 'node:child_process';
+
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
+import { Machine } from '../../support/faults/machine.ts';
+import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
-import { Machine } from '../../support/faults/machine.ts';
+import { startArgs } from '../../support/harness/local-node.mjs';
+import { initWhile } from '../../support/harness/status.mjs';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 /** Longer than a process waits for its output by default. */

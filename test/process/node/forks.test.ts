@@ -3,15 +3,14 @@
  * @module-tag long
  */
 import { cp, rename, rm } from 'node:fs/promises';
-
 import { connect } from 'quorate';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { quorate } from '../cli/cli-process.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from '../cli/cli-process.ts';
 
 interface Fork {
   readonly name: string;

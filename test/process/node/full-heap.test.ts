@@ -4,10 +4,10 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Database, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 const HEAP_MIB = 96;
 /** Keys are always in the heap, and values are not. */

@@ -23,16 +23,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { initWhile } from '../../support/harness/status.mjs';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { compileLibrary } from '../../support/faults/compile-library.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
-import { MAIN, RunningCommand } from '../cli/cli-process.ts';
 import { EtcdConnection } from '../../support/etcd/connection.ts';
 import { RANGE } from '../../support/etcd/methods.ts';
+import { compileLibrary } from '../../support/faults/compile-library.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { initWhile } from '../../support/harness/status.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { openSocketWithHello } from '../../support/wire-client.ts';
+import { MAIN, RunningCommand } from '../cli/cli-process.ts';
 
 const ROOT = path.resolve(MAIN, '../../..');
 const READY = /"event":"ready"/u;

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { NodeStatus } from '../../../src/server/index.ts';
 import type { RunningNode } from '../../../src/server/node/node.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Nodes, until } from '../../support/in-process-nodes.ts';
 
 /**

@@ -1,6 +1,5 @@
 /** @module-tag long */
 import { rm } from 'node:fs/promises';
-
 import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../src/client/index.ts';

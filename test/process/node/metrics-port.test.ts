@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { connect as connectTcp } from 'node:net';
-
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';

@@ -1,8 +1,8 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 test('when members move with their data, the others find them without a restart', async () => {
   await using cluster = await startCluster();

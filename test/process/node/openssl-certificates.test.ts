@@ -10,16 +10,15 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import path from 'node:path';
 import { promisify } from 'node:util';
-
 import { expect, test } from 'vitest';
 
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { type CommandResult, quorate, RunningCommand } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { type CommandResult, quorate, RunningCommand } from '../cli/cli-process.ts';
 
 const CA = ['basicConstraints=critical,CA:TRUE'];
 const LEAF = ['basicConstraints=CA:FALSE'];

@@ -4,17 +4,16 @@
  */
 import { once } from 'node:events';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
-import { readStatus } from '../../support/harness/status.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { FEATURE_LEVELS, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { planCluster } from '../../support/cluster.ts';
+import { readStatus } from '../../support/harness/status.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 
 const INCARNATION = 'a'.repeat(32);

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 
 import { caughtUp, stateOf } from '../../support/agreement.ts';
-import { startCluster, type Cluster, type Database, type Status } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { type Cluster, type Database, type Status, startCluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { Milestone } from '../../support/milestones.ts';
-import { differences, loadRecords, MIME_RECORDS, type LoadResult } from '../../support/record-load.ts';
+import { differences, type LoadResult, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 import { milliseconds, report } from '../../support/report.ts';
 
 const IN_FLIGHT = 64;

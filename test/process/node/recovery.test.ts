@@ -1,12 +1,11 @@
 /** @module-tag long */
 import { cp, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
-import { startCluster, type LocalNode } from '../../support/cluster.ts';
+import { type LocalNode, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 
 const LOAD = { inFlight: 64, milestones: [] };

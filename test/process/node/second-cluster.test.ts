@@ -5,11 +5,11 @@
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
+import { QuorateError } from '../../../src/client/index.ts';
+import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
 import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { QuorateError } from '../../../src/client/index.ts';
 import { type CommandResult, quorate } from '../cli/cli-process.ts';
-import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
 
 /** A cluster that was bootstrapped by some of its nodes. Their `--peers` still lists only the initial members. */
 class Grown {

@@ -3,13 +3,12 @@
  * @module-tag cgroups
  */
 import { randomBytes } from 'node:crypto';
-
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { MemoryLimit } from '../../support/harness/memory-limit.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { minMemoryFor } from '../../../src/server/config/memory-allocation.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { MemoryLimit } from '../../support/harness/memory-limit.mjs';
 
 const MIB = 1_024 * 1_024;
 const WRITERS = 16;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { connect } from '../../../src/client/index.ts';
+import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { Nodes, until } from '../../support/in-process-nodes.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';

@@ -1,13 +1,12 @@
 import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect, QuorateError } from '../../../src/client/index.ts';
-import { quorate } from '../cli/cli-process.ts';
 import type { Cluster, LocalNode } from '../../support/cluster.ts';
 import { planCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
+import { quorate } from '../cli/cli-process.ts';
 
 interface Secured {
   readonly cluster: Cluster;

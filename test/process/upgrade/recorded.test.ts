@@ -2,11 +2,13 @@ import { cp, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
-import { readLogFile } from '../../../src/server/restore/archive/log-file.ts';
 import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
+import { readLogFile } from '../../../src/server/restore/archive/log-file.ts';
 import { encodeLogPage } from '../../../src/server/restore/archive/log-page.ts';
 import { openBackup } from '../../../src/server/restore/backups/read-backup.ts';
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
+import { planCluster, startCluster } from '../../support/cluster.ts';
+import { contentsOf } from '../../support/store-contents.mjs';
 import { builtLevel, formatTables } from '../../support/versions/format-tables.mjs';
 import {
   CHECKSUMS_FILE,
@@ -15,12 +17,10 @@ import {
   recordedVersions,
   unpack,
 } from '../../support/versions/recordings.mjs';
-import { readText, ROOT } from '../../tidy/repository.ts';
+import { ROOT, readText } from '../../tidy/repository.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { contentsOf } from '../../support/store-contents.mjs';
-import { quorate, RunningCommand } from '../cli/cli-process.ts';
-import { planCluster, startCluster } from '../../support/cluster.ts';
 import { FRAMES, OPERATION_FORMATS } from '../../unit/wire/formats.ts';
+import { quorate, RunningCommand } from '../cli/cli-process.ts';
 
 /** As when it was recorded. */
 const KEPT_MS = 30 * 24 * 3_600_000;

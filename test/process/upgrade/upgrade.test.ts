@@ -2,11 +2,11 @@
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Build } from '../../support/mutation/build.mjs';
-import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Build } from '../../support/mutation/build.mjs';
+import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
 import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.mjs';
 import { NEXT_VERSION } from './next-version.ts';
 

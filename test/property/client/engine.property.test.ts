@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { runs } from '../../support/runs.ts';
 
+import { runs } from '../../support/runs.ts';
 import type { Reaction } from './model-node.ts';
 import { Run } from './run.ts';
 

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { connect, QuorateError, type Db, type LockHandle } from '../../../src/client/index.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../support/wait-queues.ts';
-import { StoreNode } from '../../unit/client/store-node.ts';
+import { connect, type Db, type LockHandle, QuorateError } from '../../../src/client/index.ts';
 import { runs } from '../../support/runs.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../support/wait-queues.ts';
+import { StoreNode } from '../../unit/client/store-node.ts';
 
 const WAIT_QUEUE = '~lock/jobs#';
 const MAX_PLACES = 6;

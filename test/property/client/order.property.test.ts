@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { runs } from '../../support/runs.ts';
 
-import { OrderedRun, type Event } from './ordered-run.ts';
+import { runs } from '../../support/runs.ts';
+import { type Event, OrderedRun } from './ordered-run.ts';
 
 const node = fc.nat(2);
 const weighted: readonly (readonly [number, fc.Arbitrary<Event>])[] = [

@@ -1,12 +1,12 @@
 import { Engine, type EngineOutput } from '../../../src/client/engine/engine.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { RequestResult } from '../../../src/client/engine/state/request.ts';
-import type { Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
+import type { Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EventQueue } from '../raft/event-queue.ts';
 import { Random } from '../raft/random.ts';
 import { StoreCluster, type StoreNode } from './store-cluster.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 export type Event =
   | {

@@ -1,9 +1,9 @@
 import { Engine, type EngineOutput } from '../../../src/client/engine/engine.ts';
-import type { RequestResult } from '../../../src/client/engine/state/request.ts';
-import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
-import { QuorateError } from '../../../src/wire/errors.ts';
-import { responseTo, ModelNode, type Reaction } from './model-node.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { RequestResult } from '../../../src/client/engine/state/request.ts';
+import { QuorateError } from '../../../src/wire/errors.ts';
+import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
+import { ModelNode, type Reaction, responseTo } from './model-node.ts';
 
 export type Event =
   | { readonly type: 'submit'; readonly work: number; readonly timeoutMs: number }

@@ -1,5 +1,7 @@
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import type { ErrorCode } from '../../../src/wire/errors.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import type {
   ClientMessage,
   Operation,
@@ -7,14 +9,12 @@ import type {
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
-import type { ErrorCode } from '../../../src/wire/errors.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
-import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;
 

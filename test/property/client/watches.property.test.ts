@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 
 import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { EngineFixture, nodeAt } from '../../unit/client/engine-fixture.ts';
 import { runs } from '../../support/runs.ts';
-import { WatchingNode, type History } from './watching-node.ts';
+import { EngineFixture, nodeAt } from '../../unit/client/engine-fixture.ts';
+import { type History, WatchingNode } from './watching-node.ts';
 
 const ADDRESSES = ['a:1', 'b:1', 'c:1'];
 

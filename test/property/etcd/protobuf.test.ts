@@ -6,8 +6,8 @@ import { MalformedMessage } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { LeaseTimeToLiveResponse } from '../../../src/etcd/schema/lease.ts';
 import { WatchRequest, WatchResponse } from '../../../src/etcd/schema/watch.ts';
-import { anyRequests } from '../../support/etcd/arbitrary-calls.ts';
 import { corrupt, corruptions } from '../../support/corruption.ts';
+import { anyRequests } from '../../support/etcd/arbitrary-calls.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 

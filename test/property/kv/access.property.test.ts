@@ -1,12 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import { AccessTable } from '../../../src/kv/access/access-table.ts';
 import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import { GrantedPermissions } from '../../../src/kv/access/permissions.ts';
-import { NO_RULES, grantTargetOf } from '../../../src/kv/access/rules.ts';
+import { grantTargetOf, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { SortedMap } from '../../../src/kv/access/sorted-map.ts';
 import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 

@@ -1,11 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { KeyChange } from '../../../src/kv/records/change-log.ts';
+
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { inRange, latin1ToBytes, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
+import type { KeyChange } from '../../../src/kv/records/change-log.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { request } from '../../unit/kv/store.ts';
+import { inRange, latin1ToBytes, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import { runs } from '../../support/runs.ts';
+import { request } from '../../unit/kv/store.ts';
 import { anyOperation, anyRange } from './arbitraries.ts';
 import { Reference } from './reference.ts';
 

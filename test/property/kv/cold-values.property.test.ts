@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { createStateMachine, type StateCapture, type StateMachine } from '../../../src/kv/index.ts';
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import { stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
+import { stateStream } from '../../support/state-stream.ts';
 import { responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog } from './recorded-log.ts';
 

@@ -1,20 +1,20 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine } from '../../../src/kv/index.ts';
 import type {
+  HistoricalResult,
   KvRecord,
   Operation,
-  HistoricalResult,
   Query,
   QueryResult,
   ScanQuery,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { CommittedRequest, PageLimits } from '../../../src/kv/contract/request.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
+import { runs } from '../../support/runs.ts';
 import { anyKey, anyLimits, anyOperation, anyScan } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
-import { runs } from '../../support/runs.ts';
 
 const anyHistory = fc.array(anyOperation, { minLength: 10, maxLength: 60 });
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { MAX_ITEM_NUMBER, KeyHashTable } from '../../../src/kv/tables/key-hash-table.ts';
-import { runs } from '../../support/runs.ts';
 import { WorkMeter } from '../../../src/kv/cost/meter.ts';
+import { KeyHashTable, MAX_ITEM_NUMBER } from '../../../src/kv/tables/key-hash-table.ts';
+import { runs } from '../../support/runs.ts';
 
 /** About twenty for each part of the directory, so that hashes collide, and parts grow and shrink. */
 const KEYS = 5_000;

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 import type { TextRange } from '../../../src/kv/tables/key-text.ts';
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { runs } from '../../support/runs.ts';
-import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 /** Small chunks, so that a few dozen keys split and merge them often. */
 const MAX_CHUNK_KEYS = 6;

@@ -1,6 +1,8 @@
 /** A state machine with its log, which can be replayed on other machines. */
 import * as fc from 'fast-check';
 
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import {
   createStateMachine,
   type Operation,
@@ -10,8 +12,6 @@ import {
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyOperationWithExpiry, LEASES } from './arbitraries.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
-import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 
 /** Small limits, so that some sessions and some of their requests are rejected. */
 export const LIMITS: StateLimits = {

@@ -21,18 +21,18 @@ import {
   RecordHasher,
   SessionHasher,
 } from '../../../src/kv/digest/state-hash.ts';
-import { stepRequest } from '../../../src/sim/model/requests.ts';
-import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
 import type { ModelSessionLimits } from '../../../src/sim/model/operation-model.ts';
+import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
+import { stepRequest } from '../../../src/sim/model/requests.ts';
+import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
 import {
   advanceTime,
   EMPTY_STATE,
   findRecord,
-  recordsInRange,
   recordsAt,
+  recordsInRange,
   textToBytes,
 } from '../../../src/sim/model/state.ts';
-import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
 import { request } from '../../unit/kv/store.ts';
 
 export class Reference {

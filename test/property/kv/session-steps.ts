@@ -1,9 +1,9 @@
 /** Generates entries with requests inside and outside of sessions. Some of the sessions exist. */
 import * as fc from 'fast-check';
 
-import type { Principal, Operation } from '../../../src/kv/index.ts';
-import { anyOperation } from './arbitraries.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import type { Operation, Principal } from '../../../src/kv/index.ts';
+import { anyOperation } from './arbitraries.ts';
 
 /** Selects one of the opened sessions by number, and sometimes none. */
 const which = fc.nat({ max: 7 });

@@ -1,15 +1,15 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine, type StateLimits } from '../../../src/kv/index.ts';
+import { responseBytes } from '../../../src/ops/response-size.ts';
 import type { ResponseToStore } from '../../../src/sim/model/operation-model.ts';
 import type { ModelSession, ModelState } from '../../../src/sim/model/state.ts';
+import { runs } from '../../support/runs.ts';
 import { Reference } from './reference.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
-import { runs } from '../../support/runs.ts';
-import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
-import { responseBytes } from '../../../src/ops/response-size.ts';
 
 const LIMITS: StateLimits = {
   ...STATE_LIMITS,

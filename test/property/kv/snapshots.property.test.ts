@@ -10,8 +10,8 @@ import {
 } from '../../../src/kv/index.ts';
 import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import { stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
+import { stateStream } from '../../support/state-stream.ts';
 import { responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine } from '../../../src/kv/index.ts';
 import type {
   Bytes,
   KeyRange,
@@ -10,7 +9,11 @@ import type {
   QueryResult,
   ScanQuery,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { CommittedRequest, PageLimits } from '../../../src/kv/contract/request.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
+import { firstScanPage } from '../../../src/sim/model/reads.ts';
+import { runs } from '../../support/runs.ts';
 import {
   anyKey,
   anyLimits,
@@ -21,9 +24,6 @@ import {
   anyTimelessOperation,
 } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import { firstScanPage } from '../../../src/sim/model/reads.ts';
-import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
-import { runs } from '../../support/runs.ts';
 
 const anyEntry = fc.record({
   clusterTimeMs: fc.nat({ max: 50 }),

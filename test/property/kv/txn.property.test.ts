@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine } from '../../../src/kv/index.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
 import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
+import { runs } from '../../support/runs.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
-import { runs } from '../../support/runs.ts';
 
 const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 const anyHistory = fc.array(anyOperation, { maxLength: 15 });

@@ -9,7 +9,7 @@ import {
 } from '../../../src/kv/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
-import { responsesOf, numbersOf } from './all-responses.ts';
+import { numbersOf, responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
 /** One of these queries comes first after an interruption, and it must not see a partially applied operation. */

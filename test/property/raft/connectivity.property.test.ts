@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
+
 import type { MemberId, Membership, Message } from '../../../src/raft/index.ts';
-import { allLinks, hasHub, link, star } from '../../support/connectivity.ts';
 import type { Links } from '../../support/connectivity.ts';
+import { allLinks, hasHub, link, star } from '../../support/connectivity.ts';
 import { runs } from '../../support/runs.ts';
 import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
+import { optionsOf } from './fault-profile.ts';
 import { nodeId } from './ids.ts';
 import { Invariants } from './invariants.ts';
-import { optionsOf } from './fault-profile.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
 

@@ -2,12 +2,12 @@ import type {
   DurableState,
   Entry,
   HardState,
+  LogPosition,
+  LogWrite,
   Membership,
   MembershipAt,
-  LogPosition,
   RaftStatus,
   TermRun,
-  LogWrite,
 } from '../../../src/raft/index.ts';
 
 /** The state after all entries up to `last`. Only that position matters in this test. */

@@ -1,10 +1,10 @@
 import type {
   Entry,
   InstallSnapshot,
-  Membership,
-  Message,
   LogPosition,
   LogWrite,
+  Membership,
+  Message,
 } from '../../../src/raft/index.ts';
 import { isQuorum } from '../../../src/raft/members/quorum.ts';
 import type { Disk } from './disk.ts';

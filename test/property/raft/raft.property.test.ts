@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+
 import { report } from '../../support/report.ts';
 import { runs } from '../../support/runs.ts';
-import { type SimulationOptions, simulate, type Summary } from './simulation.ts';
+import { type SimulationOptions, type Summary, simulate } from './simulation.ts';
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? runs(120));
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 1);

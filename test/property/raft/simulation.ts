@@ -1,16 +1,16 @@
 import {
   describeMessage,
+  type MemberId,
   type Membership,
   type Message,
-  type MemberId,
   type RaftResult,
 } from '../../../src/raft/index.ts';
 import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import { Disk, type Snapshot } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
+import { type FaultProfile, optionsOf, randomFaultProfile } from './fault-profile.ts';
 import { nodeId } from './ids.ts';
 import { check, Invariants } from './invariants.ts';
-import { type FaultProfile, randomFaultProfile, optionsOf } from './fault-profile.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
 

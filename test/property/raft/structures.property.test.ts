@@ -1,11 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { UncommittedEntries } from '../../../src/raft/state/uncommitted-entries.ts';
+
+import type { Entry } from '../../../src/raft/index.ts';
 import { EntryTail, entryBytes } from '../../../src/raft/log/entry-tail.ts';
-import { InflightWindow, Progress } from '../../../src/raft/state/progress.ts';
 import { TermRuns } from '../../../src/raft/log/term-runs.ts';
 import { WriteQueue } from '../../../src/raft/log/write-queue.ts';
-import type { Entry } from '../../../src/raft/index.ts';
+import { InflightWindow, Progress } from '../../../src/raft/state/progress.ts';
+import { UncommittedEntries } from '../../../src/raft/state/uncommitted-entries.ts';
 import { runs } from '../../support/runs.ts';
 import { nodeId } from './ids.ts';
 

@@ -6,6 +6,7 @@
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import type {
   AnyQuery,
   Bytes,
@@ -13,12 +14,12 @@ import type {
   Operation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
+import { toSequentialKey, waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { runs } from '../../support/runs.ts';
 import { LoopFixture } from '../../unit/server/loop/loop-fixture.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
-import { runs } from '../../support/runs.ts';
 
 /** The connections of `user:1` and `user:2`. The second may do everything. */
 const APP = 1;

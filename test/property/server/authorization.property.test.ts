@@ -5,20 +5,21 @@
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import type { AccessState } from '../../../src/kv/access/access-state.ts';
-import type { Principal } from '../../../src/kv/contract/principal.ts';
-import { createStateMachine } from '../../../src/kv/index.ts';
-import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
-import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import {
   type AccessPermission,
   requiredPermissions,
   requiredPermissionsForQuery,
 } from '../../../src/kv/access/required-permissions.ts';
-import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
+import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
+import type { StateMachine } from '../../../src/kv/state-machine.ts';
+import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import { accessStateOf, applyRules } from '../../support/access-rules.ts';
 import { runs } from '../../support/runs.ts';
+import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
 
 const APP = 'user:app';
 const OTHER = 'user:other';

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import { FairQueue, type FairQueueOptions } from '../../../src/server/scheduling/fair-queue.ts';
 import { runs } from '../../support/runs.ts';
 

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import { inRange, type TextRange } from '../../../src/kv/tables/key-text.ts';
 import { RangeIndex } from '../../../src/server/loop/watches/range-index.ts';
 

@@ -1,9 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
-import { applyChanges } from '../../../src/kv/access/rules-draft.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, type Grant, NO_RULES } from '../../../src/kv/access/rules.ts';
+import { applyChanges } from '../../../src/kv/access/rules-draft.ts';
 import { prefixTextRange } from '../../../src/kv/tables/key-text.ts';
 import {
   parseGrants,

@@ -1,19 +1,20 @@
 /** Compares watches with a simple model for any order of writes, new watches, credits and compactions. */
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { inRange, keyToLatin1, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
+
 import type { DataOperation, KeyRange } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { inRange, keyToLatin1, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
+import type { SchedulerOptions } from '../../../src/server/scheduling/scheduler.ts';
+import type { KeyChange } from '../../../src/sim/model/state.ts';
+import { textToBytes } from '../../../src/sim/model/state.ts';
 import type { WatchFilter } from '../../../src/wire/messages/client-protocol.ts';
-import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 import { WatchFixture } from '../../unit/server/loop/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
-import { textToBytes } from '../../../src/sim/model/state.ts';
-import type { KeyChange } from '../../../src/sim/model/state.ts';
 import { Reference } from '../kv/reference.ts';
-import type { SchedulerOptions } from '../../../src/server/scheduling/scheduler.ts';
-import { runs } from '../../support/runs.ts';
 
 /**
  * Either the smallest possible amount per turn, so that a few changes already are a large revision, or the amount

@@ -1,5 +1,6 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
+
 import { runSimCommand } from '../../../src/sim/command/command.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 

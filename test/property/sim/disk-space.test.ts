@@ -3,6 +3,7 @@
  * @module-tag long
  */
 import { describe, expect, test } from 'vitest';
+
 import { FORECAST_WINDOW_MS } from '../../../src/server/maintenance/space/disk-forecast.ts';
 import { mayGrowStore } from '../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';

@@ -3,8 +3,9 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { generatePlan } from '../../../src/sim/swarm/plan/generate-plan.ts';
+
 import type { FaultSpec } from '../../../src/sim/swarm/plan/faults.ts';
+import { generatePlan } from '../../../src/sim/swarm/plan/generate-plan.ts';
 import { runPlan } from '../../../src/sim/swarm/run-plan.ts';
 
 const SLOWEST = { heartbeatMs: 200, minElectionTimeoutMs: 800, maxElectionTimeoutMs: 1_600 };

@@ -3,9 +3,10 @@
  * from leader to leader only in heartbeats and votes.
  */
 import { expect, test } from 'vitest';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
-import { MAX_LATENESS_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
+
 import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/loop/leader/expirer.ts';
+import { MAX_LATENESS_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
+import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { allLinks, link } from '../../support/connectivity.ts';
 import { LinkedCluster, TIMING } from './connectivity/linked-cluster.ts';

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
+
 import type { MemberId } from '../../../src/raft/index.ts';
 import { Invariants } from '../../../src/sim/invariants/all-invariants.ts';
 import type { Observation, ObservationType } from '../../../src/sim/invariants/model/invariant.ts';
 import { report } from '../../support/report.ts';
-import { nodeId } from '../raft/ids.ts';
-import { type Observer, simulate } from '../raft/simulation.ts';
 import { runs } from '../../support/runs.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
+import { nodeId } from '../raft/ids.ts';
+import { type Observer, simulate } from '../raft/simulation.ts';
 
 const SEEDS = Number(process.env['INVARIANT_SEEDS'] ?? runs(30));
 const FIRST_SEED = Number(process.env['INVARIANT_FIRST_SEED'] ?? 1);

@@ -1,5 +1,6 @@
 /** Placements on simulated nodes, where times and numbers of transfers are exact. */
 import { expect, test } from 'vitest';
+
 import { parsePlacement } from '../../../src/server/cluster/placement/check-placement.ts';
 import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import { nodeNameOf } from '../../../src/wire/names/member-id.ts';

@@ -3,6 +3,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+
 import { isRuntimeReady } from '../../../src/server/node/describe-node.ts';
 import { notReadyReason } from '../../../src/server/status/readiness.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';

@@ -1,5 +1,6 @@
 /** The default history retention on whole nodes, with scaled-down limits. */
 import { describe, expect, test } from 'vitest';
+
 import { DEFAULT_HISTORY } from '../../../src/wire/node-defaults.ts';
 import { FRESH_SEED } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';

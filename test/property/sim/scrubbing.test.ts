@@ -1,10 +1,11 @@
 /** Bits flip on the disks of running nodes. Only the nodes' own periodic check reads the affected data. */
 import { describe, expect, test } from 'vitest';
+
+import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
 import type { Corruption } from '../../../src/sim/disk/corruption.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
-import { LinkedCluster } from './connectivity/linked-cluster.ts';
-import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
 import { runs } from '../../support/runs.ts';
+import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
 /** Checks a small disk completely within a moment, and repeatedly. */
 const SCRUB_PACE: ScrubSchedule = {

@@ -3,6 +3,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { ALL, compact, remove } from '../../unit/kv/store.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';

@@ -3,6 +3,7 @@
  * affected, and the replica repairs itself.
  */
 import { describe, expect, test } from 'vitest';
+
 import type { CommittedRequest } from '../../../src/kv/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { runs } from '../../support/runs.ts';

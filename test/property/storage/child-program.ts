@@ -1,11 +1,12 @@
 /** Runs in a separate process, so that it can be killed: `write DIRECTORY` or `open DIRECTORY`. */
 import { randomBytes } from 'node:crypto';
 import { writeSync } from 'node:fs';
+
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { apply, modelOf, stepAt, writeFor } from './model.ts';
 import { MEMBERS, writeToLog } from '../../unit/storage/log-calls.ts';
+import { apply, modelOf, stepAt, writeFor } from './model.ts';
 
 /** Writes synchronously, so that the output is complete even if the process is killed right after. */
 function say(line: string): void {

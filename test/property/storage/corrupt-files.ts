@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+
 import { crashCopy, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { append, commands, writeToLog } from '../../unit/storage/log-calls.ts';
 

@@ -1,10 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
 import type { LogStore } from '../../../src/storage/index.ts';
 import { SLOT_BYTES, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
+import { runs } from '../../support/runs.ts';
 import { type MemoryDisk, turn } from '../../unit/storage/memory-disk.ts';
 import { freshDisk, openOn } from '../../unit/storage/memory-log.ts';
-import { runs } from '../../support/runs.ts';
 import { anyStep, apply, EMPTY, type Model, modelOf, type Step, writeFor } from './model.ts';
 
 type Action =

@@ -1,10 +1,11 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { commands, readWholeLog } from '../../unit/storage/log-calls.ts';
-import { closedDirectory, CORRUPTIONS, corruptCopies, LAST } from './corrupt-files.ts';
+import { CORRUPTIONS, closedDirectory, corruptCopies, LAST } from './corrupt-files.ts';
 
 /** Returns `same`, or the code of the rejection. Anything else is a wrong value or undetected data loss. */
 async function outcome(dir: string): Promise<string> {

@@ -1,11 +1,11 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 
-import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
-import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
-import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { applyEntry } from '../../../src/server/maintenance/snapshots/restore.ts';
+import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
+import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
+import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
 import { LAST, putAt, survivorDirectory } from '../../unit/server/restore/inspection/survivor.ts';
 import { CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
 

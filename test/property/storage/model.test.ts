@@ -1,18 +1,19 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
 import type { DurableState } from '../../../src/raft/contract/io.ts';
 import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
+import { runs } from '../../support/runs.ts';
 import { crashCopy, type OpenedLog, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { MEMBERS, readEntries, readWholeLog, writeToLog } from '../../unit/storage/log-calls.ts';
 import { fetchSnapshot, makeSnapshot, snapshotAt } from '../../unit/storage/snapshot-calls.ts';
-import { runs } from '../../support/runs.ts';
 import {
+  afterCompaction,
   afterSnapshotInstall,
   anyStep,
   apply,
-  afterCompaction,
   EMPTY,
   lastOf,
   type Model,

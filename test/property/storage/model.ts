@@ -1,4 +1,5 @@
 import * as fc from 'fast-check';
+
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { HardState, LogIndex, LogPosition } from '../../../src/raft/contract/types.ts';

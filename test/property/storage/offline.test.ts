@@ -1,14 +1,14 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import {
-  openOfflineDirectory,
-  checkNodeCanStart,
-} from '../../../src/server/restore/inspection/offline-directory.ts';
 import { listLog } from '../../../src/server/restore/inspection/log-listing.ts';
+import {
+  checkNodeCanStart,
+  openOfflineDirectory,
+} from '../../../src/server/restore/inspection/offline-directory.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
-import { closedDirectory, CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
+import { CORRUPTIONS, closedDirectory, corruptCopies, fingerprint } from './corrupt-files.ts';
 
 /** The message of a node that starts with this directory. */
 async function started(dir: string): Promise<string> {

@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { apply, EMPTY, modelOf, stepAt, writeFor } from './model.ts';
-import { buildChild, startChild } from './child.ts';
+
 import { openDirectory, openLogIn, rejection, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { append, commands, writeToLog } from '../../unit/storage/log-calls.ts';
+import { buildChild, startChild } from './child.ts';
+import { apply, EMPTY, modelOf, stepAt, writeFor } from './model.ts';
 
 describe('two processes', () => {
   it('cannot open the same directory, and one process cannot open it twice', async () => {

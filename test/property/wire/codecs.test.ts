@@ -1,13 +1,14 @@
-import * as fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
+import type { DecodeResult } from '../../../src/wire/frames/decoding.ts';
 import {
   decodeClientFrame,
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import type { DecodeResult } from '../../../src/wire/frames/decoding.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { clientMessage, serverMessage, watchEvent } from '../../support/arbitraries/client-messages.ts';

@@ -1,13 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
 import { decodeEntries, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
-import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   decodeEnvelope,
   encodeEnvelope,
-  peekClusterTime,
   maxEncodedRequestBytes,
+  peekClusterTime,
 } from '../../../src/wire/log/envelope.ts';
+import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { operation } from '../../support/arbitraries/operations.ts';
 import { entries } from '../../support/arbitraries/peer-messages.ts';

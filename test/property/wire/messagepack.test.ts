@@ -1,8 +1,9 @@
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
-import { packFrame, unpackFrame } from '../../support/any-frame.ts';
+
 import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
+import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 

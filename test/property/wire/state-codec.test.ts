@@ -1,13 +1,14 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { STATE_FORMAT, StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { stateRows } from '../../support/arbitraries/state-rows.ts';
 import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import { stateChunks, stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
+import { stateChunks, stateStream } from '../../support/state-stream.ts';
 
 /** `cuts` contains the lengths of the chunks, and is repeated. An incomplete row at the end is not returned. */
 function read(stream: Uint8Array, cuts: readonly number[]): { rows: readonly StateRow[]; isDone: boolean } {

@@ -1,15 +1,17 @@
 /** Generates messages of the client protocol in both directions. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+
+import type { ErrorDetails, Outcome } from '../../../src/wire/errors.ts';
+import { ERROR_CODES, isErrorCode } from '../../../src/wire/errors.ts';
 import type {
   ClientMessage,
   ReadLevel,
+  RequestedReadLevel,
   ServerMessage,
   Topology,
-  RequestedReadLevel,
 } from '../../../src/wire/messages/client-protocol.ts';
-import { ERROR_CODES, isErrorCode } from '../../../src/wire/errors.ts';
-import type { ErrorDetails, Outcome } from '../../../src/wire/errors.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { keyRange, query } from './operations.ts';
 import { kvRecord, queryResult, response } from './responses.ts';

@@ -1,6 +1,8 @@
 /** Generates operations and queries for the state machine. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+
 import type {
   Compare,
   Condition,
@@ -16,8 +18,8 @@ import type {
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
 import type { OpSpec } from '../../../src/ops/spec.ts';
-import { bytes, count, int64, key } from './values.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
+import { bytes, count, int64, key } from './values.ts';
 
 const condition: Arbitrary<Condition> = fc.oneof(
   fc.constant<Condition>({ type: 'absent' }),

@@ -1,15 +1,17 @@
 /** Generates messages between nodes, and their log entries. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { Membership } from '../../../src/raft/contract/membership.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { STORAGE_RESOURCE_KINDS } from '../../../src/wire/messages/peer-protocol.ts';
 import type { ForwardResult, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import { STORAGE_RESOURCE_KINDS } from '../../../src/wire/messages/peer-protocol.ts';
 import { errorCode, outcome } from './client-messages.ts';
 import { bytes, count, hexId, int64, name, orNull } from './values.ts';
-import type { Principal } from '../../../src/kv/contract/principal.ts';
 
 const nodeId: Arbitrary<MemberId> = fc
   .string({ unit: 'grapheme', minLength: 1, maxLength: 8 })

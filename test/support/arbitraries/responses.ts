@@ -1,19 +1,21 @@
 /** Generates responses of the state machine. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+
 import type {
   Failure,
   GetResult,
   KvRecord,
+  OperationResponse,
   QueryResult,
   ReadResult,
-  OperationResponse,
-  WriteResolution,
   ScanResult,
   SessionFailure,
   StepFailure,
   StepResult,
   TxnResponse,
+  WriteResolution,
   WriteResponse,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { withRemainingMs } from '../../../src/ops/expiry.ts';

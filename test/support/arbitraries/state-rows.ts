@@ -1,6 +1,8 @@
 /** Generates the rows of a snapshot. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { response, storedRecord } from './responses.ts';

@@ -1,6 +1,7 @@
 /** Generates the values in messages. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 
 export const count = fc.maxSafeNat();
 export const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });

@@ -35,7 +35,6 @@ import { constants, setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-
 import { connect } from 'quorate';
 
 import { Cluster } from '../harness/cluster.mjs';

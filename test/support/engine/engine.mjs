@@ -1,8 +1,9 @@
 /** Provides the Docker Engine, the image and the tools for tests in containers while a function runs. */
+
+import { removeLeftovers } from './cleanup.mjs';
 import { findEngine, startEngine } from './daemon.mjs';
 import { holdLock } from './lock.mjs';
 import { provideImage } from './node-image.mjs';
-import { removeLeftovers } from './cleanup.mjs';
 import { FAULT_TOOLS, provide } from './system-packages.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */

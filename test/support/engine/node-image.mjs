@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { imageId, ensureBaseImage } from './base-image.mjs';
+import { ensureBaseImage, imageId } from './base-image.mjs';
 import { linesOf, run } from './command.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */

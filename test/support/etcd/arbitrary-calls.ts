@@ -1,6 +1,7 @@
 /** Generated questions about a few keys, so that many of them meet. */
-import * as fc from 'fast-check';
+
 import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type {

@@ -2,8 +2,8 @@
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import type { SecureContextOptions } from 'node:tls';
 
+import { LENGTH_PREFIX_BYTES, readMessages, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
-import { readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { Rpc } from './methods.ts';
 
 const MAX_RESPONSE_BYTES = 512 << 20;

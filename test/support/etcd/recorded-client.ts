@@ -2,14 +2,15 @@
  * A client of etcd's API that repeats nothing, and records what it did for the checkers of linearizability. etcd's
  * requests are recorded as the operations of Quorate that they stand for.
  */
+
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
+import type { KeyValue, PutResponse, RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import type {
   KvRecord,
   Operation,
   OperationResponse,
   StepResult,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
-import type { KeyValue, PutResponse, RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import type { ClientOperation, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
 import { EtcdConnection, Rejection } from './connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from './methods.ts';

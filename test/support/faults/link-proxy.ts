@@ -4,8 +4,9 @@
  * While a lane is closed, no connection is established, as with a dropped SYN. The target does not notice clients that
  * stop trying in the meantime.
  */
-import { connect, createServer } from 'node:net';
+
 import type { AddressInfo, Server, Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 
 import type { Lane } from './lane.ts';
 import { Pipe } from './pipe.ts';

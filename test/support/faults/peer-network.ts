@@ -4,10 +4,11 @@
  * (src/transport/peers/handshake.ts), but a node that asks for its place connects to all others
  * (src/transport/peers/join-requester.ts).
  */
-import { DROP, HOLD, Lane, PASS } from './lane.ts';
-import type { Condition } from './lane.ts';
-import { LinkProxy } from './link-proxy.ts';
+
 import type { FaultNode, FlapTimes, Link, LinkProof } from './faultable-cluster.ts';
+import type { Condition } from './lane.ts';
+import { DROP, HOLD, Lane, PASS } from './lane.ts';
+import { LinkProxy } from './link-proxy.ts';
 
 /** The name of the other end of client connections. */
 export const CLIENTS = 'clients';

@@ -1,5 +1,5 @@
-import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 import type { Capabilities, Capability } from './faultable-cluster.ts';
+import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 
 export const SHARE_A_DISK = 'processes share the disk of this machine';
 

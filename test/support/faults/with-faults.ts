@@ -2,14 +2,14 @@
 import path from 'node:path';
 
 import type { ProcessFaults, ProcessOptions, Wiring } from '../harness/processes.mjs';
-import { buildMachineFaults } from './machine-faults.mjs';
 import { SmallDisk } from '../small-disk.ts';
 import { TestAuthority, writeKeys } from '../test-authority.ts';
-import { Machine } from './machine.ts';
-import { CLIENTS, PeerNetwork } from './peer-network.ts';
-import type { NodeAddress } from './peer-network.ts';
-import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
 import { SUPPORTED, unsupported } from './faultable-cluster.ts';
+import { Machine } from './machine.ts';
+import { buildMachineFaults } from './machine-faults.mjs';
+import type { NodeAddress } from './peer-network.ts';
+import { CLIENTS, PeerNetwork } from './peer-network.ts';
+import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
 
 export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main' | 'zones'> {
   /** Gives each node its own small disk, which `fillDisk` needs. @default false */

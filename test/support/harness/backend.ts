@@ -1,5 +1,5 @@
 /** What a `Cluster` needs from its back end. This file has only types, so Node never loads it. */
-import type { Machine } from '../faults/machine.ts';
+
 import type {
   Capabilities,
   FaultNode,
@@ -8,6 +8,7 @@ import type {
   LinkProof,
   NodeProof,
 } from '../faults/faultable-cluster.ts';
+import type { Machine } from '../faults/machine.ts';
 import type { Reachability } from './shapes.mjs';
 import type { Status } from './status.mjs';
 

@@ -1,9 +1,9 @@
 import { connect } from 'quorate';
 
-import { waitFor } from './wait-for.mjs';
 import { Processes } from './processes.mjs';
 import { bridged, inChain, inRing, partitioned } from './shapes.mjs';
 import { tailOf } from './supervised-process.mjs';
+import { waitFor } from './wait-for.mjs';
 
 /**
  * @typedef {import('./backend.ts').Backend} Backend

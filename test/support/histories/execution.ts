@@ -8,17 +8,17 @@
  */
 import * as fc from 'fast-check';
 
-import { createStateMachine } from '../../../src/kv/index.ts';
-import type { StateMachine } from '../../../src/kv/index.ts';
 import type {
   Condition,
   Operation,
+  OperationResponse,
   PutOperation,
   Query,
-  OperationResponse,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { ClientOperation, CommittedEntry, Interval } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import type { StateMachine } from '../../../src/kv/index.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
+import type { ClientOperation, CommittedEntry, Interval } from '../../../src/sim/linearizability/index.ts';
 
 export interface Execution {
   readonly history: readonly ClientOperation[];

@@ -1,8 +1,8 @@
 /** The notation for operations on leases and their keys; notation.ts describes the grammar. */
 import type {
   LeaseOperation,
-  PutOperation,
   OperationResponse,
+  PutOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Words } from './words.ts';
 

@@ -7,10 +7,10 @@ import type {
   KeyRange,
   KvRecord,
   Operation,
+  OperationResponse,
   PutOperation,
   Query,
   QueryResult,
-  OperationResponse,
   ScanQuery,
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';

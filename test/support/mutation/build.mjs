@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { access, cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { transform } from 'esbuild';
 
 import { editedSources, ROOT } from './edits.mjs';

@@ -3,7 +3,6 @@
  * the files. Used by mutation-runner.mjs.
  */
 import path from 'node:path';
-
 import { defineConfig } from 'vitest/config';
 
 import { editsOf } from '../../sim/mutants/mutant.mjs';

@@ -1,7 +1,6 @@
 /** Simulates power cuts under load in sequence, and checks the data after each. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pass } from 'node:timers/promises';
-
 import { connect } from 'quorate';
 
 import { buildMachineFaults } from '../faults/machine-faults.mjs';

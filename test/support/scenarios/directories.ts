@@ -2,13 +2,13 @@
 import { cp, open, readdir, rename, rm, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 
-import { waitFor } from '../harness/wait-for.mjs';
-import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
+import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { LocalNode } from '../cluster.ts';
+import { waitFor } from '../harness/wait-for.mjs';
 import { processesOf } from './operators.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const BACK_WITHIN_MS = 10_000;

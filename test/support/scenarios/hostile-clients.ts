@@ -1,12 +1,13 @@
 /** Rows 59, 60 and 62: clients that exceed the limits, connections that send invalid data, and all faults at once. */
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+
 import { QuorateError } from '../../../src/wire/errors.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { link } from '../faults/faultable-cluster.ts';
 import { ATTACKS } from '../hostile.ts';
 import { MIB, residentBytes } from './memory.ts';
 import { processesOf } from './operators.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 /** The most that invalid data may increase a node's memory. */

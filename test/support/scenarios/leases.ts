@@ -1,8 +1,8 @@
 /** Rows about leases, which must end neither early nor late when leaders fail or clocks are wrong. */
 import type { FaultNode } from '../faults/faultable-cluster.ts';
-import { MAX_LATENESS_MS, LeaseAudit, putWith } from './lease-audit.ts';
-import { E_MS } from './scenario.ts';
+import { LeaseAudit, MAX_LATENESS_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 /** Rows 21 to 25: links that work badly. */
 import type { FaultNode, Link } from '../faults/faultable-cluster.ts';
 import { link } from '../faults/faultable-cluster.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const SECOND_MS = 1_000;

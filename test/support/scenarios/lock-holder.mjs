@@ -6,7 +6,6 @@
  *   write VALUE   {"code": null}, or FENCED if another program holds the lock
  */
 import { createInterface } from 'node:readline';
-
 import { connect, QuorateError } from 'quorate';
 
 const [url = '', name = '', guarded = '', ttlMs = ''] = process.argv.slice(2);

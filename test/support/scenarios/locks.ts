@@ -1,13 +1,14 @@
 /** Row 30: a client that was paused while it held a lock must not write after it resumes. */
-import { spawn } from 'node:child_process';
+
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
-import type { RecordedResponse } from './recorder.ts';
 import { MAX_LATENESS_MS, putWith } from './lease-audit.ts';
+import type { RecordedResponse } from './recorder.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 

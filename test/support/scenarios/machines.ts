@@ -1,10 +1,10 @@
 /** Rows 26 to 35: faults of a process's clock and disk. */
 import { waitFor } from '../harness/wait-for.mjs';
 import { LeaseAudit } from './lease-audit.ts';
-import { isAcknowledgedWrite } from './recorder.ts';
 import type { Recorded } from './recorder.ts';
-import { E_MS } from './scenario.ts';
+import { isAcknowledgedWrite } from './recorder.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 
 const HOUR_MS = 3_600_000;
 const STROBES = 20;

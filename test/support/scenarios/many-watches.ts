@@ -1,16 +1,16 @@
 /** Rows 55 and 56: one client that watches without reading, and ten thousand that read. */
 import type { LocalNode } from '../cluster.ts';
-import { percentile } from '../trials/figures.mjs';
-import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultNode } from '../faults/faultable-cluster.ts';
-import { WatcherPool } from '../watch-audit/watcher-pool.ts';
+import { waitFor } from '../harness/wait-for.mjs';
+import { percentile } from '../trials/figures.mjs';
 import { StalledClient } from '../watch-audit/stalled-client.ts';
+import { WatcherPool } from '../watch-audit/watcher-pool.ts';
 import { MIB, residentBytes } from './memory.ts';
-import { isAcknowledgedWrite } from './recorder.ts';
-import type { Recorded } from './recorder.ts';
 import { processesOf } from './operators.ts';
-import { E_MS } from './scenario.ts';
+import type { Recorded } from './recorder.ts';
+import { isAcknowledgedWrite } from './recorder.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const VALUE_BYTES = 4 * 1024;

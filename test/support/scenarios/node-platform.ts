@@ -1,13 +1,13 @@
 /** Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete responses. */
 import { WebSocket } from 'ws';
 
-import { createBasePlatform } from '../../../src/client/requests/platform.ts';
 import type {
-  Platform,
   ClientCredentials,
   ClientSocket,
+  Platform,
   SocketEvents,
 } from '../../../src/client/requests/platform.ts';
+import { createBasePlatform } from '../../../src/client/requests/platform.ts';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 
 const HANDSHAKE_MS = 1_000;

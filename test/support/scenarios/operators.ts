@@ -6,10 +6,10 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 import { Cluster } from '../harness/cluster.mjs';
 import { Processes } from '../harness/processes.mjs';
 import { waitFor } from '../harness/wait-for.mjs';
-import type { FaultNode } from '../faults/faultable-cluster.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 

@@ -1,7 +1,7 @@
 /** Rows 10 to 20: nodes that do not receive each other's messages. */
 import type { FaultNode } from '../faults/faultable-cluster.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 /** The duration of a partition: long enough for a minority's clients to be rejected and to try again. */

@@ -1,7 +1,7 @@
 /** Rows 1 to 8: crashes, pauses and restarts of processes. */
 import { LeaseAudit } from './lease-audit.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const KILLS_IN_THE_LOOP = 6;

@@ -1,8 +1,8 @@
 /** Writes `docs/internals/fault-matrix.md`: what each row requires, and the newest result of each row on each kind of cluster. */
 import { writeFile } from 'node:fs/promises';
 
-import { CLUSTERS, nameOf } from './results.ts';
 import type { ClusterKind, Result, Results } from './results.ts';
+import { CLUSTERS, nameOf } from './results.ts';
 import type { Scenario } from './scenario.ts';
 
 /** A row of the list without a scenario. */

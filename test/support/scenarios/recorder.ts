@@ -5,15 +5,15 @@
  */
 import type {
   Operation,
-  Query,
   OperationResponse,
+  Query,
   Revision,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type {
-  RecordedReadResponse,
   ClientOperation,
   History,
   RecordedOutcome,
+  RecordedReadResponse,
 } from '../../../src/sim/linearizability/index.ts';
 
 export type RecordedRequest =

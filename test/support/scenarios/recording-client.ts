@@ -2,11 +2,12 @@
  * A client with one operation at a time, which it records. After an operation with an unknown result it continues under
  * another name, because that operation may still take effect.
  */
-import { isMetadata } from '../../../src/ops/queries.ts';
-import { EngineDriver } from '../../../src/client/requests/driver.ts';
-import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
+
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
+import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
+import { isMetadata } from '../../../src/ops/queries.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../faults/faultable-cluster.ts';

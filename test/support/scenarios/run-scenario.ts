@@ -1,17 +1,18 @@
 /** Runs one scenario on a new cluster and checks the outcome. */
-import { waitFor } from '../harness/wait-for.mjs';
+
 import type { Status } from '../cluster.ts';
 import type { FaultableCluster } from '../faults/faultable-cluster.ts';
+import { waitFor } from '../harness/wait-for.mjs';
 import { keepEvidence } from './evidence.ts';
-import { TimerLag } from './timer-lag.ts';
 import { LeaderTrace } from './leader-trace.ts';
-import { auditLogs, readStoredLog } from './log-audit.ts';
 import type { StoredLog } from './log-audit.ts';
+import { auditLogs, readStoredLog } from './log-audit.ts';
 import { isAcknowledgedWrite, Recorder } from './recorder.ts';
-import { failuresIn } from './scenario.ts';
 import type { Report, Scenario, Skipped, StartCluster } from './scenario.ts';
-import { longestGapMs } from './service.ts';
+import { failuresIn } from './scenario.ts';
 import { ScenarioContext } from './scenario-context.ts';
+import { longestGapMs } from './service.ts';
+import { TimerLag } from './timer-lag.ts';
 import { verifyHistory } from './verdict.ts';
 import { Watchers } from './watchers.ts';
 import { USUAL_LOAD, Workload } from './workload.ts';

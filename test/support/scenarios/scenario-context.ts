@@ -1,17 +1,18 @@
 /** The environment of a scenario: the cluster, the clients' history, and the measurements. */
-import { waitFor } from '../harness/wait-for.mjs';
+
 import type { FaultableCluster, FaultNode, Proof } from '../faults/faultable-cluster.ts';
-import type { TimerLag } from './timer-lag.ts';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { LeaderTrace } from './leader-trace.ts';
-import { isAcknowledgedWrite, hasResponse } from './recorder.ts';
-import type { RecordedRequest, Recorded, Recorder } from './recorder.ts';
-import { RecordingClient } from './recording-client.ts';
-import type { RecordingClientOptions } from './recording-client.ts';
 import type { NodesOf } from './nodes-of.ts';
-import { E_MS } from './scenario.ts';
 import { slowedBytes, stoppedBytes } from './proof-counts.ts';
-import { longestGapMs } from './service.ts';
+import type { Recorded, RecordedRequest, Recorder } from './recorder.ts';
+import { hasResponse, isAcknowledgedWrite } from './recorder.ts';
+import type { RecordingClientOptions } from './recording-client.ts';
+import { RecordingClient } from './recording-client.ts';
 import type { Measure } from './scenario.ts';
+import { E_MS } from './scenario.ts';
+import { longestGapMs } from './service.ts';
+import type { TimerLag } from './timer-lag.ts';
 import type { Watchers } from './watchers.ts';
 
 /** Not a guarantee, only a timeout. The longest bound for a change of leader is 3000 ms. */

@@ -1,5 +1,5 @@
-import { isAcknowledgedWrite } from './recorder.ts';
 import type { Recorded } from './recorder.ts';
+import { isAcknowledgedWrite } from './recorder.ts';
 
 /**
  * Returns the longest time without an acknowledgement between two moments, including the time before the first and

@@ -3,8 +3,8 @@
  * every write.
  */
 import { ResponseDropper } from '../faults/response-dropper.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 const KEY = new TextEncoder().encode('audit/exactly-once');

@@ -1,13 +1,13 @@
 /** Row 61: connections that send as slowly as the node allows, at each step of connecting. */
 import { once } from 'node:events';
-import { connect as connectPlainly } from 'node:net';
 import type { Socket } from 'node:net';
+import { connect as connectPlainly } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { processesOf } from './operators.ts';
-import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
 
 /**
  * The number of each kind on each port. Together they are fewer than the peer port accepts

@@ -6,10 +6,10 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-import { Cluster } from '../harness/cluster.mjs';
-import { waitFor } from '../harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
+import { Cluster } from '../harness/cluster.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';

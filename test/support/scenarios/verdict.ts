@@ -2,10 +2,10 @@
  * Compares the acknowledged operations with the logs of the stopped nodes, and checks the history's linearizability.
  */
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { checkLinearizability } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
-import { stepRequest } from '../../../src/sim/model/requests.ts';
+import { checkLinearizability } from '../../../src/sim/linearizability/index.ts';
 import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
+import { stepRequest } from '../../../src/sim/model/requests.ts';
 import { advanceTime, EMPTY_STATE } from '../../../src/sim/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */

@@ -2,15 +2,16 @@
  * Watches that run during the faults. Each must receive every change once, in order and grouped by revision, whichever
  * node serves it.
  */
-import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
-import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
+
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
+import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/faultable-cluster.ts';
-import { RecordingWatcher } from '../watch-audit/recording-watcher.ts';
-import type { WatchTarget } from '../watch-audit/recording-watcher.ts';
-import { shortened } from '../watch-audit/shortened.ts';
 import { watchMismatches } from '../watch-audit/mismatches.ts';
+import type { WatchTarget } from '../watch-audit/recording-watcher.ts';
+import { RecordingWatcher } from '../watch-audit/recording-watcher.ts';
+import { shortened } from '../watch-audit/shortened.ts';
 
 export class Watchers {
   readonly #cluster: FaultableCluster;

@@ -1,9 +1,10 @@
 /** Generates a scenario from a seed. */
-import { RandomSource } from '../../../src/sim/kernel/random.ts';
+
 import type { RandomStream } from '../../../src/sim/kernel/random.ts';
+import { RandomSource } from '../../../src/sim/kernel/random.ts';
 import type { Capabilities } from '../faults/faultable-cluster.ts';
-import { FAULT_KINDS, faultOf } from './faults.ts';
 import type { FaultKind } from './faults.ts';
+import { FAULT_KINDS, faultOf } from './faults.ts';
 
 export interface SoakPlan {
   readonly seed: number;

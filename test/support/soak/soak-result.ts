@@ -1,8 +1,8 @@
 /** The result of one scenario of a soak run: one line of JSON that scripts/campaigns/soak.mjs reads. */
 import type { Report } from '../scenarios/scenario.ts';
+import { failuresIn } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';
 import type { SoakScenario } from './soak-scenario.ts';
-import { failuresIn } from '../scenarios/scenario.ts';
 
 export interface SoakResult {
   readonly seed: number;

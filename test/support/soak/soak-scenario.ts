@@ -2,9 +2,9 @@
 import type { FaultNode, Proof } from '../faults/faultable-cluster.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { ScenarioContext } from '../scenarios/scenario-context.ts';
-import { faultOf, traceIn } from './faults.ts';
 import type { FaultKind } from './faults.ts';
-import type { Round, SoakPlan, Injection } from './plan.ts';
+import { faultOf, traceIn } from './faults.ts';
+import type { Injection, Round, SoakPlan } from './plan.ts';
 
 export interface Counted {
   /** How often the fault was requested. */

@@ -15,12 +15,11 @@ import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { MemoryLimit } from '../harness/memory-limit.mjs';
 import { run } from '../engine/command.mjs';
 import {
   COMPILER,
-  DISK_TOOLS,
   CONTAINER_RUNTIME,
+  DISK_TOOLS,
   HAPROXY,
   howToInstall,
   missingOf,
@@ -28,6 +27,7 @@ import {
   NETWORK_TOOLS,
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
+import { MemoryLimit } from '../harness/memory-limit.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
 import { CLIENTS_OF_ETCD, HELM, KUBERNETES, provideFromConda } from '../programs/conda-programs.mjs';
 import { GO } from '../programs/go-programs.mjs';

@@ -4,7 +4,6 @@
  * @typedef {import('./summary.mjs').Outcome} Outcome
  */
 import { writeFileSync } from 'node:fs';
-
 import { DefaultReporter } from 'vitest/node';
 
 const SLOW_MS = 2_000;

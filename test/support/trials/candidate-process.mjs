@@ -7,7 +7,6 @@
  *   {"rejected": 42}   a write was too late: FENCED
  */
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { connect, QuorateError } from 'quorate';
 
 const WRITE_EVERY_MS = 20;

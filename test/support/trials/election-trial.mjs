@@ -13,7 +13,6 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-
 import { connect } from 'quorate';
 
 import { Leftovers } from '../harness/leftovers.mjs';

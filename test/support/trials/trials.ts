@@ -21,7 +21,7 @@
  *
  * Trials are not independent on a machine that stays busy, so the full command needs a quiet one.
  */
-import { chai, test, type TestContext, type TestOptions } from 'vitest';
+import { chai, type TestContext, type TestOptions, test } from 'vitest';
 
 import { report } from '../report.ts';
 import { IS_SHORT } from '../runs.ts';

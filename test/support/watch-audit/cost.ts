@@ -1,6 +1,7 @@
 /** Measures how much watches slow down writes. The same load runs alternately with and without them on one cluster. */
-import { median } from '../trials/figures.mjs';
+
 import type { Cluster, Database } from '../cluster.ts';
+import { median } from '../trials/figures.mjs';
 import { WatcherPool } from './watcher-pool.ts';
 
 export interface Cost {

@@ -1,11 +1,12 @@
 /** Scenarios for watches during writes. Each returns wrong events and measurements. */
-import { percentile } from '../trials/figures.mjs';
-import { waitFor } from '../harness/wait-for.mjs';
+
 import type { Cluster, Database, LocalNode } from '../cluster.ts';
+import { waitFor } from '../harness/wait-for.mjs';
 import { MIB, residentBytes } from '../scenarios/memory.ts';
-import { WatcherPool } from './watcher-pool.ts';
-import { RecordingWatcher } from './recording-watcher.ts';
+import { percentile } from '../trials/figures.mjs';
 import { watchMismatches } from './mismatches.ts';
+import { RecordingWatcher } from './recording-watcher.ts';
+import { WatcherPool } from './watcher-pool.ts';
 import { Writers } from './writers.ts';
 
 export interface Outcome {

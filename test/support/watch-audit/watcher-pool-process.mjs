@@ -7,7 +7,6 @@
  * measured with the monotonic clock.
  */
 import { createInterface } from 'node:readline';
-
 import { WebSocket } from 'ws';
 
 /** @typedef {import('../../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage */

@@ -1,6 +1,7 @@
 /** Many connections to one node that each watch a few keys; see watcher-pool-process.mjs. */
-import { spawn } from 'node:child_process';
+
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 

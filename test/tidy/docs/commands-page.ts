@@ -1,9 +1,10 @@
 /** Generates docs/reference/commands.md from the table of commands: each section is the help of a command. */
 import type { Command, Option } from 'commander';
+
 import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
-import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const INTRODUCTION = `# Commands

@@ -1,4 +1,4 @@
-import { routeGroupOf, type Route, type RouteGroup } from '../../../src/admin/route.ts';
+import { type Route, type RouteGroup, routeGroupOf } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { HTTP_STATUS } from '../../../src/server/protocols/http/responses.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';

@@ -1,8 +1,8 @@
-import { ETCD_METRICS, NATIVE_METRICS } from '../../../src/server/status/metric-definitions.ts';
-import { markdownTable } from './markdown-table.ts';
 import { MAX_COUNTED_QUEUES } from '../../../src/kv/queues/queue-depths.ts';
 import { OLDEST_JOB_CANDIDATES } from '../../../src/ops/queue-records.ts';
+import { ETCD_METRICS, NATIVE_METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { MAX_NAMED_QUEUES, MAX_QUEUE_LABEL_LENGTH } from '../../../src/server/status/queue-metrics.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {

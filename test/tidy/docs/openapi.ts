@@ -1,7 +1,8 @@
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema';
 import type * as v from 'valibot';
+
 import { errorSchema } from '../../../src/admin/failures.ts';
-import { routeGroupOf, type Route } from '../../../src/admin/route.ts';
+import { type Route, routeGroupOf } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 
+import { VIEW_PROPERTY } from '../../../src/client/arguments/keyspace-view.ts';
 import { Db } from '../../../src/client/db.ts';
 import { Keyspace } from '../../../src/client/keyspace/keyspace.ts';
 import { Namespace } from '../../../src/client/namespace.ts';
 import { textFiles } from '../../tidy/repository.ts';
-import { VIEW_PROPERTY } from '../../../src/client/arguments/keyspace-view.ts';
 
 /** The members of a `Db` that are not methods. */
 const FIELDS = ['fences', 'leases', 'sessions'] as const satisfies readonly (keyof Db)[];

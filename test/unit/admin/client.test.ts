@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';

@@ -2,12 +2,13 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
+
 import { IdleMapLimiter } from '../../../src/base/idle-map-limiter.ts';
 import { SequenceMap } from '../../../src/base/sequence-map.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 import { SessionTable } from '../../../src/kv/sessions/session-table.ts';
 import { RequestTable, toReadRequest } from '../../../src/server/loop/requests/request-table.ts';
-import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');

@@ -1,6 +1,7 @@
 /** Checks that every flag, variable, setting and HTTP parameter uses the same grammar for durations and sizes. */
 import type { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
+
 import { type ParamSchemas, parseQuery } from '../../../src/admin/params.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { MAX_TIMER_MS } from '../../../src/base/clock.ts';

@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
+
 import { exponentialBackoffMs } from '../../../src/base/backoff.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { pollUntil, sleep, sleepUnlessAborted } from '../../../src/base/wait.ts';

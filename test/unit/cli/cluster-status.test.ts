@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
-import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
-import { type ClusterReport, buildClusterReport } from '../../../src/health/report.ts';
+
 import type { NodeStatus } from '../../../src/admin/status.ts';
-import { Output } from '../../../src/cli/terminal/output.ts';
+import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import { printStatus } from '../../../src/cli/cluster/status-table.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { diagnose, unhealthyReason, writeRejectionReason } from '../../../src/health/diagnose.ts';
+import { buildClusterReport, type ClusterReport } from '../../../src/health/report.ts';
 import { knownStatus, type StatusChanges } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 

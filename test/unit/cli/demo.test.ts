@@ -4,17 +4,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
+
+import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import {
   deleteDirectoryIfTemporary,
   prepareDataDirectory,
   readMarkerFile,
 } from '../../../src/cli/demo/data-directory.ts';
 import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
-import { SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { splitWords } from '../../../src/cli/demo/shell.ts';
+import { SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from './fake-io.ts';
-import { addDataCommands } from '../../../src/cli/data/commands.ts';
 
 describe('a line in the shell', () => {
   test.each([

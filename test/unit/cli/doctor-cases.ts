@@ -1,6 +1,6 @@
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { NodeStatus } from '../../../src/admin/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 export const IDS = ['n1', 'n2', 'n3'];

@@ -1,25 +1,26 @@
 import { describe, expect, test } from 'vitest';
-import { NO_RESPONSE } from '../../../src/health/report.ts';
-import type { ClusterReport } from '../../../src/health/report.ts';
+
+import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { diagnose } from '../../../src/health/diagnose.ts';
 import {
   FINDING_CAUSES,
-  type FindingCause,
   type Finding,
+  type FindingCause,
   needsAction,
   sortBySeverity,
 } from '../../../src/health/finding-causes.ts';
-import { diagnose } from '../../../src/health/diagnose.ts';
-import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
-import { Output } from '../../../src/cli/terminal/output.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import { NO_RESPONSE } from '../../../src/health/report.ts';
 import {
   type Change,
   clusterOf,
   GONE,
   HOUR_MS,
   IDS,
-  withRoles,
   tablesWith,
   withoutLinksTo,
+  withRoles,
 } from './doctor-cases.ts';
 import { fakeIo } from './fake-io.ts';
 

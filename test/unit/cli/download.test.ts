@@ -3,6 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
 import { downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
 

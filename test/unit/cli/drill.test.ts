@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import type { ClusterReport } from '../../../src/health/report.ts';
+
+import type { DrillRecord, FailoverRecord } from '../../../src/admin/event-log.ts';
 import type { NodeStatus } from '../../../src/admin/status.ts';
-import { measureClientImpact, longestGapBefore } from '../../../src/cli/drill/client-impact.ts';
 import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
-import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
-import type { FailoverRecord } from '../../../src/admin/event-log.ts';
-import { requireLeaderForDrill, drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
+import { longestGapBefore, measureClientImpact } from '../../../src/cli/drill/client-impact.ts';
 import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
-import type { DrillRecord } from '../../../src/admin/event-log.ts';
+import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
 import { formatCoarseDuration, printFailureHistory } from '../../../src/cli/drill/print-results.ts';
+import { drillRejectionReason, requireLeaderForDrill } from '../../../src/cli/drill/run-drill.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 

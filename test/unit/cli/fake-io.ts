@@ -1,4 +1,5 @@
 import { PassThrough, Writable } from 'node:stream';
+
 import type { Io } from '../../../src/cli/terminal/io.ts';
 
 export interface FakeIo extends Io {

@@ -1,6 +1,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
+
 import { prepareDataDirectory } from '../../../src/cli/demo/data-directory.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+
 import { resolveEtcdAddress } from '../../../src/cli/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';

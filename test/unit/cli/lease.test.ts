@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+
 import { runCli } from '../../../src/cli/program.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
-import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { createLogger } from '../../../src/server/runtime/host/json-logger.ts';
 
 // Guarantees: ENV-27

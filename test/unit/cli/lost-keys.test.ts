@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { findLostKeys } from '../../../src/cli/key-files/lost-keys.ts';
 
 /** Each row is the name of a key, its create and modification revisions in the directory, and its revision in the cluster. */

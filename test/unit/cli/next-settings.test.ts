@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { readNextSettings } from '../../../src/cli/start/next-settings.ts';
 
 test('the next-start check rereads a configuration file, but not a pipe', async () => {

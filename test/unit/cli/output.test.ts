@@ -1,15 +1,16 @@
 import { Readable } from 'node:stream';
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { bytesToPrintableText, bytesToJson } from '../../../src/cli/terminal/bytes-to-text.ts';
-import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts';
+
+import { bytesToJson, bytesToPrintableText } from '../../../src/cli/terminal/bytes-to-text.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
+import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts';
 import { formatError } from '../../../src/cli/terminal/format-error.ts';
-import { Output } from '../../../src/cli/terminal/output.ts';
 import type { OutputFormat, OutputRow } from '../../../src/cli/terminal/output.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
 import { columnWidths, formatTableRow } from '../../../src/cli/terminal/table.ts';
-import { ERROR_CODES, QuorateError } from '../../../src/wire/errors.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
+import { ERROR_CODES, QuorateError } from '../../../src/wire/errors.ts';
 import { fakeIo } from './fake-io.ts';
 
 function row(key: string, value: string): OutputRow {

@@ -1,7 +1,8 @@
 import { closeSync, openSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
-import { describe, expect, test, vi } from 'vitest';
 import type { Command } from 'commander';
+import { describe, expect, test, vi } from 'vitest';
+
 import { collectOptions } from '../../../src/cli/command/command-words.ts';
 import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';

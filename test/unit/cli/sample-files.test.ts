@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+
 import { readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { NodeSettings } from '../../../src/server/config/settings.ts';
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { connect } from '../../../src/client/index.ts';
+
 import { runCli } from '../../../src/cli/program.ts';
+import { connect } from '../../../src/client/index.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -2,17 +2,18 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { bindPorts } from '../../../src/server/node/listeners.ts';
+
+import { sharedSettings } from '../../../src/server/cluster/members/link-options.ts';
+import { toEnvName, toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
 import {
   listEffectiveSettings,
   readSettingsFile,
   resolveSettings,
 } from '../../../src/server/config/resolve.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import type { SettingsInput } from '../../../src/server/config/sources.ts';
 import { closestSpelling } from '../../../src/server/config/spelling.ts';
-import { toFlagName, toEnvName } from '../../../src/server/config/flag-and-env-names.ts';
-import { sharedSettings } from '../../../src/server/cluster/members/link-options.ts';
-import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
+import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { authenticatorWith } from '../../support/authenticator.ts';
 

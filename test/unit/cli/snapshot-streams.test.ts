@@ -2,9 +2,10 @@ import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { expect, test } from 'vitest';
+
 import { runCli } from '../../../src/cli/program.ts';
-import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
+import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
 import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';

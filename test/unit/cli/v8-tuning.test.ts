@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { collectGrpcGarbage, heapGrowthPercent } from '../../../src/cli/start/v8-tuning.ts';
 
 const MIB = 1024 * 1024;

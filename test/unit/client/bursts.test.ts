@@ -5,7 +5,7 @@ import type { RequestPayload } from '../../../src/client/engine/rules/request-pa
 import type { Db } from '../../../src/client/index.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { readResponse, EngineFixture, LOCAL_READ, READ, WRITE } from './engine-fixture.ts';
+import { EngineFixture, LOCAL_READ, READ, readResponse, WRITE } from './engine-fixture.ts';
 import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 

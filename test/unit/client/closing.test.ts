@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
-import { StoreNode } from './store-node.ts';
 import { waitForContenders } from '../../support/wait-queues.ts';
+import { StoreNode } from './store-node.ts';
 
 /** Loops that first yield an existing item, and then continue until their client is closed. */
 const LOOPS: Readonly<Record<string, (db: Db) => AsyncIterable<unknown>>> = {

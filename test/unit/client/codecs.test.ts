@@ -1,7 +1,6 @@
 /** The contract of all codecs: on every path, a value comes back as documented, or is rejected on write. */
 import { inspect } from 'node:util';
 import { runInNewContext, runInThisContext } from 'node:vm';
-
 import * as v from 'valibot';
 import { afterAll, describe, expect, test } from 'vitest';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { connect, json, type Db } from '../../../src/client/index.ts';
+import { connect, type Db, json } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { Operation, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { getResponse, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

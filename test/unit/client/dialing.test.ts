@@ -1,14 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
-
 import { expect, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { ScriptedNode, putResponse } from './scripted-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
+import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { putResponse, ScriptedNode } from './scripted-node.ts';
 
 test('an invalid address is rejected immediately, although others are valid', async () => {
   await using node = await ScriptedNode.start();

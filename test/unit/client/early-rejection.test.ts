@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-
 import { expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 

@@ -1,17 +1,17 @@
+import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { DialRequest } from '../../../src/client/engine/state/node-connection.ts';
+import type { WatchParams, WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
+import type { RequestResult } from '../../../src/client/engine/state/request.ts';
+import { OPS } from '../../../src/ops/index.ts';
+import { QuorateError } from '../../../src/wire/errors.ts';
 import type {
   ClientLimits,
   ClientMessage,
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
-import { QuorateError } from '../../../src/wire/errors.ts';
-import { OPS } from '../../../src/ops/index.ts';
-import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
-import type { WatchUpdate, WatchParams } from '../../../src/client/engine/state/open-watch.ts';
-import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import { LIMITS } from './scripted-node.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
-import type { DialRequest } from '../../../src/client/engine/state/node-connection.ts';
 
 export interface EngineFixtureOptions extends Partial<EngineOptions> {
   readonly random?: () => number;

@@ -1,5 +1,6 @@
 /** The engine against a state machine whose sessions admit only their oldest unacknowledged request. */
 import { expect, test } from 'vitest';
+
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';

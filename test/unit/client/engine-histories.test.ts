@@ -5,7 +5,7 @@ import {
   REVISION_READ_TIMEOUT_MS,
   SEED_TIMEOUT_MS,
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
-import { readResponse, EngineFixture, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-fixture.ts';
+import { EngineFixture, LOCAL_READ, READ, RENEWAL, readResponse, topology, WRITE } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'];

@@ -1,15 +1,15 @@
 import { describe, expect, test, vi } from 'vitest';
 
-import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import {
   DISCOVERY_DELAY_MS,
   SEED_TIMEOUT_MS,
   STALE_LEADER_RESEND_DELAY_MS,
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
+import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { readResponse, EngineFixture, newLeader, READ, WRITE } from './engine-fixture.ts';
+import { EngineFixture, newLeader, READ, readResponse, WRITE } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
 
 const OTHERS = ['b:1', 'c:1'];

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
-import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { WatchParams } from '../../../src/client/engine/state/open-watch.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import {
-  type EngineFixtureOptions,
   EngineFixture,
+  type EngineFixtureOptions,
   LOCAL_READ,
   newLeader,
   nodeAt,

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest';
 
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
-import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { KeyWriteOrder } from '../../../src/client/engine/queues/key-write-order.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture, newLeader } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 

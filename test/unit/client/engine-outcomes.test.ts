@@ -2,11 +2,11 @@ import { expect, test, vi } from 'vitest';
 
 import { SendQueues } from '../../../src/client/engine/queues/send-queues.ts';
 import {
-  readResponse,
   EngineFixture,
   LOCAL_READ,
   newLeader,
   READ,
+  readResponse,
   topology,
   WRITE,
   WRITE_OF_B,

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
 
+import { payloadSizeUpperBound } from '../../../src/client/engine/rules/request-payload.ts';
+import { MAX_LINK_BYTES } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import {
-  readResponse,
   DELETE,
   EngineFixture,
   LARGE_WRITE,
-  MAX_LARGE_WRITES,
   LOCAL_READ,
+  MAX_LARGE_WRITES,
   newLeader,
   READ,
   RENEWAL,
+  readResponse,
   topology,
   WRITE,
 } from './engine-fixture.ts';
 import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
-import { MAX_LINK_BYTES } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
-import { payloadSizeUpperBound } from '../../../src/client/engine/rules/request-payload.ts';
 
 test('requests that are submitted together are sent in one frame, in their order', () => {
   const fixture = EngineFixture.threeNodes();

@@ -1,15 +1,16 @@
 import { describe, expect, it } from 'vitest';
+
+import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import {
+  MAX_IN_FLIGHT_WRITES,
+  SESSION_RETRY_DELAY_MS,
+} from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import {
-  SESSION_RETRY_DELAY_MS,
-  MAX_IN_FLIGHT_WRITES,
-} from '../../../src/client/engine/rules/timeouts-and-limits.ts';
-import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { EngineFixture, newLeader, READ } from './engine-fixture.ts';
 import { LIMITS } from './scripted-node.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 function incrementOf(key: number) {
   return {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture, newLeader } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 const PLAIN = { conditions: [], returnPrevious: false } as const;

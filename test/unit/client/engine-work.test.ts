@@ -1,5 +1,6 @@
 /** Counts how often a request is checked: the cost of a turn must not depend on the number of waiting requests. */
 import { expect, test, vi } from 'vitest';
+
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture, READ } from './engine-fixture.ts';
 import { failedResponse, LIMITS } from './scripted-node.ts';

@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-
 import { afterEach, expect, test, vi } from 'vitest';
 
 import { connectionFromEnvironment } from '../../../src/client/environment.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { connect, QuorateError, type Db, type LockToken } from '../../../src/client/index.ts';
+import { connect, type Db, type LockToken, QuorateError } from '../../../src/client/index.ts';
 import type { PutOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { StoreNode } from './store-node.ts';

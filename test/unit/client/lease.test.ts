@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Lease } from '../../../src/client/leases/lease.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { EngineFixture, READ } from './engine-fixture.ts';
-import { failedResponse, getResponse, ScriptedNode, putResponse } from './scripted-node.ts';
+import { failedResponse, getResponse, putResponse, ScriptedNode } from './scripted-node.ts';
 
 test('a read that is rejected with UNAUTHENTICATED is retried on a new connection', async () => {
   await using node = await ScriptedNode.start();

@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test } from 'vitest';
 
-import { connect, json, type Db, type Entry, type Keyspace } from '../../../src/client/index.ts';
+import { connect, type Db, type Entry, json, type Keyspace } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
 
 interface Settings {

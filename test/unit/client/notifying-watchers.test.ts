@@ -6,7 +6,7 @@ import type { Platform } from '../../../src/client/requests/platform.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { record, ScriptedNode, putResponse } from './scripted-node.ts';
+import { putResponse, record, ScriptedNode } from './scripted-node.ts';
 
 test('if a write response arrives together with its watch event, the next write is sent before the event is delivered', async () => {
   const order: string[] = [];

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import { connect } from '../../../src/client/index.ts';
-import { readResponse, EngineFixture, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-fixture.ts';
-import { failedResponse, ScriptedNode, putResponse } from './scripted-node.ts';
+import { EngineFixture, LARGE_VALUE, MAX_LARGE_WRITES, READ, readResponse, WRITE } from './engine-fixture.ts';
+import { failedResponse, putResponse, ScriptedNode } from './scripted-node.ts';
 
 const WAIT_TIMEOUT_MS = 1_000;
 const TICK_MS = 10;

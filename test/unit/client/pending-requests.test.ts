@@ -1,9 +1,10 @@
 import { expect, test, vi } from 'vitest';
+
 import { mergeByArrival, PendingRequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
+import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts';
+import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { newRequest, type PendingRequest } from '../../../src/client/engine/state/request.ts';
-import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
-import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts';
 
 const PLACES = 64;
 

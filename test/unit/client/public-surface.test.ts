@@ -1,15 +1,15 @@
 import { expect, expectTypeOf, test } from 'vitest';
 
-import * as sdk from '../../../src/client/index.ts';
 import * as browserSdk from '../../../src/client/index.browser.ts';
 import type {
   ConnectOptions,
   Db,
   Entry,
-  PutResult,
   EntryWithMetadata,
+  PutResult,
   TxnStep,
 } from '../../../src/client/index.ts';
+import * as sdk from '../../../src/client/index.ts';
 
 /** Checks at compile time which arguments a call accepts. */
 type Takes<Call extends keyof Db> = Db[Call] extends (...args: infer Arguments) => unknown

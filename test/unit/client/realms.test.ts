@@ -1,6 +1,5 @@
 /** Values from another JavaScript realm, such as a `vm` context or the outside of Jest's sandbox. */
 import { runInNewContext, runInThisContext } from 'node:vm';
-
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
 

@@ -1,11 +1,10 @@
 import { EventEmitter, once } from 'node:events';
-
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Entry } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/wire/messages/client-protocol.ts';
-import { failedResponse, record, ScriptedNode, type ReadMessage } from './scripted-node.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
+import { failedResponse, type ReadMessage, record, ScriptedNode } from './scripted-node.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const PAGE = 2;

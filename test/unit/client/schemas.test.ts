@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-
 import * as v from 'valibot';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 

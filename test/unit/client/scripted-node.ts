@@ -1,8 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-
-import { WebSocketServer, type WebSocket } from 'ws';
+import { type WebSocket, WebSocketServer } from 'ws';
 
 import { decodeClientFrame, encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type {
@@ -12,9 +11,9 @@ import type {
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { peekOperationType } from '../../../src/wire/operations/header.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../../src/wire/versions.ts';
-import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 export type Hello = Extract<ClientMessage, { type: 'hello' }>;
 export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;

@@ -1,5 +1,4 @@
 import { EventEmitter, on } from 'node:events';
-
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';

@@ -1,21 +1,21 @@
-import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../src/server/runtime/contract/leader-view.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
 import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
 import { Watches } from '../../../src/server/loop/watches/watches.ts';
 import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
+import { LeaderView } from '../../../src/server/runtime/contract/leader-view.ts';
+import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
+import { decodeEnvelope, type EncodedRequest, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
-import { failedResponse, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { serveWatches } from '../server/loop/watches/watcher.ts';
-import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { failedResponse, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 
 /**
  * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time advances

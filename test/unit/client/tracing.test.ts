@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts';
-import { ScriptedNode } from './scripted-node.ts';
 import { LARGE_VALUE, MAX_LARGE_WRITES } from './engine-fixture.ts';
+import { ScriptedNode } from './scripted-node.ts';
 
 test('a node publishes completed and rejected requests on its diagnostics channel only while there is a subscriber', () => {
   const requests = channel('quorate.test.request');

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-
 import { expect, expectTypeOf, test } from 'vitest';
 
 import { connect, type Db, json } from '../../../src/client/index.ts';

@@ -1,10 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Transaction } from '../../../src/client/index.ts';
-import { StoreNode } from './store-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
+import { StoreNode } from './store-node.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();

@@ -7,13 +7,13 @@ import {
   type Db,
   type DeepReadonly,
   type Entry,
-  json,
   type JsonDecoded,
+  json,
   type Namespace,
   type NearCache,
   type Queue,
 } from '../../../src/client/index.ts';
-import { msgpack, type MsgpackDecoded } from '../../../src/client/msgpack/index.ts';
+import { type MsgpackDecoded, msgpack } from '../../../src/client/msgpack/index.ts';
 
 type Cached<T> = NonNullable<ReturnType<NearCache<T>['get']>>['value'];
 type Json = string | number | boolean | null | Json[] | { [key: string]: Json };

@@ -1,9 +1,9 @@
 import { expect, expectTypeOf, test } from 'vitest';
 
-import { connect, json, type Db, type Watch, type WatchBatch } from '../../../src/client/index.ts';
+import { connect, type Db, json, type Watch, type WatchBatch } from '../../../src/client/index.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 import { failedResponse, ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
-import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();

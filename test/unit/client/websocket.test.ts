@@ -1,21 +1,20 @@
 import { getEventListeners } from 'node:events';
 import type { Socket } from 'node:net';
-
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 import {
   failedResponse,
   getResponse,
-  record,
-  ScriptedNode,
   putResponse,
+  record,
   type Script,
+  ScriptedNode,
 } from './scripted-node.ts';
-import { ignoreStalls } from '../../support/ignore-stalls.ts';
-import { testOverTrials } from '../../support/trials/trials.ts';
 
 const answering: Script = {
   write: (message, to) => to.send(putResponse(message.id)),

@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
-import { mergeEvents } from '../../../src/console/data/events.ts';
-import { toLoadSeries } from '../../../src/console/data/load-series.ts';
+
 import { EventHistory } from '../../../src/console/data/event-history.ts';
+import { mergeEvents } from '../../../src/console/data/events.ts';
 import {
-  toEventsReport,
-  type NodeEvent,
   type EventsReport,
+  type NodeEvent,
+  toEventsReport,
 } from '../../../src/console/data/events-report.ts';
 import { toLeaderPeriods } from '../../../src/console/data/leader-periods.ts';
+import { toLoadSeries } from '../../../src/console/data/load-series.ts';
 
 function event(node: string, at: number, message: string, about: NodeEvent['about'] = {}): NodeEvent {
   return { node, at, level: 'info', message, about };

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+
+import type { MemberStatus, NodeStatus } from '../../../src/admin/status.ts';
 import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
 import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import { buildClusterReport } from '../../../src/health/report.ts';
-import type { NodeStatus, MemberStatus } from '../../../src/admin/status.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 const AT_RISK = 'if one more node fails';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { PartitionHistory } from '../../../src/console/data/partition-history.ts';
 import { buildClusterReport } from '../../../src/health/report.ts';

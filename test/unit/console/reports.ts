@@ -1,6 +1,7 @@
 /** The responses of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
-import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
+
 import type { NodeStatus } from '../../../src/admin/status.ts';
+import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 const IDS = ['n1', 'n2', 'n3'];

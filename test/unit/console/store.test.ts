@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
 import { LoginPermissions } from '../../../src/console/store/permissions.ts';
-import { draftToBytes, bytesToDraft, toDisplayValue } from '../../../src/console/store/values.ts';
+import { bytesToDraft, draftToBytes, toDisplayValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

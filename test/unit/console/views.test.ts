@@ -1,7 +1,6 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, test } from 'vitest';
-import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
-import { timeAxisMinutes, buildTimeline } from '../../../src/console/views/timeline-view.tsx';
+
 import {
   formatBytes,
   formatDuration,
@@ -9,6 +8,8 @@ import {
   formatMilliseconds,
   roundUpToAxisLimit,
 } from '../../../src/console/data/format.ts';
+import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
+import { buildTimeline, timeAxisMinutes } from '../../../src/console/views/timeline-view.tsx';
 import { clusterOf, reportOf } from './reports.ts';
 
 function textOf(tree: ComponentChildren): string {

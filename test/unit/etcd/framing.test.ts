@@ -1,10 +1,9 @@
 import { PassThrough, Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
+import { LENGTH_PREFIX_BYTES, readMessages, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 
 function framed(message: Uint8Array): Uint8Array {
   return writeLengthPrefix(Buffer.concat([new Uint8Array(LENGTH_PREFIX_BYTES), message]));

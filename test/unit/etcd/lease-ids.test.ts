@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
+
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { grantLease } from '../../../src/etcd/calls/leases.ts';
 import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { machineClient } from '../../support/machine-client.ts';
 import { Store } from '../kv/store.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 function unused(): never {
   return expect.unreachable();

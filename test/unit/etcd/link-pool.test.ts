@@ -5,8 +5,8 @@ import { LinkPool } from '../../../src/etcd/link/link-pool.ts';
 import type { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
-import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { clientPort } from '../../support/client-port.ts';
+import { hostClock, newScheduler } from '../../support/scheduler.ts';
 
 test('when a proxy sends calls of many principals, only the links of the 256 most recent principals stay open', () => {
   const links = new LinkPool(new AsyncWorkMeter(newScheduler().io, hostClock).wait);

@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-
 import { expect, test } from 'vitest';
 
 import { sortIncrementally } from '../../../src/etcd/calls/kv/incremental-map-sort.ts';
@@ -13,11 +12,11 @@ import {
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
+import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
+import { clientPort } from '../../support/client-port.ts';
 import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
-import { clientPort } from '../../support/client-port.ts';
-import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 
 const small = Array.from({ length: 5_000 }, (_, at) => ({ key: Buffer.from(`k${at}`), version: at }));
 const large = { key: Buffer.from('large'), value: Buffer.alloc(1024 * 1024, 1) };

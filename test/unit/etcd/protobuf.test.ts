@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { field, repeated, optional, message } from '../../../src/etcd/protobuf/message.ts';
+import { field, message, optional, repeated } from '../../../src/etcd/protobuf/message.ts';
 import {
   bool,
   bytes,
@@ -11,13 +11,13 @@ import {
   uint32,
   uint64,
 } from '../../../src/etcd/protobuf/types.ts';
-import { MAX_TXN_ITEMS } from '../../../src/wire/operations/txn-decode-budget.ts';
 import {
   MAX_FIELDS,
   MAX_TXN_FIELDS,
   MalformedMessage,
   TooManyFields,
 } from '../../../src/etcd/protobuf/wire.ts';
+import { MAX_TXN_ITEMS } from '../../../src/wire/operations/txn-decode-budget.ts';
 
 const Inner = message({ id: field(1, id64) });
 const Sample = message({

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { readRange } from '../../../src/etcd/calls/kv/range.ts';
 import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.ts';
@@ -6,10 +7,10 @@ import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { toList } from '../../../src/etcd/protobuf/streamed.ts';
 import { RangeRequest } from '../../../src/etcd/schema/kv.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { machineClient } from '../../support/machine-client.ts';
 import { put, Store } from '../kv/store.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 function unused(): never {
   return expect.unreachable();

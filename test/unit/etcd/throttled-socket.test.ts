@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-
 import { expect, type MockInstance, onTestFinished, test, vi } from 'vitest';
 
 import { ThrottledSocket } from '../../../src/etcd/grpc/throttled-socket.ts';

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 
+import { Deferred } from '../../../src/base/deferred.ts';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { watch } from '../../../src/etcd/calls/watch.ts';
 import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
@@ -9,9 +9,8 @@ import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
-import { Deferred } from '../../../src/base/deferred.ts';
-import { clientPort } from '../../support/client-port.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { clientPort } from '../../support/client-port.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
   for (let count = 0; count < 20; count += 1) {

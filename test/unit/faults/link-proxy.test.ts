@@ -1,12 +1,12 @@
 import { once } from 'node:events';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { setImmediate as turnOfLoop } from 'node:timers/promises';
-import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
 import { DROP, HOLD, Lane, PASS } from '../../support/faults/lane.ts';
 import { LinkProxy } from '../../support/faults/link-proxy.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 
 let server: Server;
 let proxy: LinkProxy;

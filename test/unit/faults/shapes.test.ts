@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { bridged, inChain, inRing, partitioned } from '../../support/harness/shapes.mjs';
 import type { Reachability } from '../../support/harness/shapes.mjs';
+import { bridged, inChain, inRing, partitioned } from '../../support/harness/shapes.mjs';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import type { OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type {
   CommittedLog,
@@ -7,7 +8,6 @@ import type {
   RecordedOutcome,
   RecordedWriteOperation,
 } from '../../../src/sim/linearizability/index.ts';
-import type { OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { auditLogs } from '../../support/scenarios/log-audit.ts';

@@ -1,7 +1,8 @@
 /** Prometheus cannot call `diagnose`, so these tests keep its rules in step with the findings. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type FindingCause, FINDING_CAUSES } from '../../../src/health/finding-causes.ts';
+
+import { FINDING_CAUSES, type FindingCause } from '../../../src/health/finding-causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
 import {
   FORECAST_HORIZON_MS,

@@ -1,6 +1,7 @@
 /** The findings that tell an operator to change something must be true, and must name the right node. */
 import { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
+
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import { withConnectionFlags } from '../../../src/cli/cluster/format-findings.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { printStatus } from '../../../src/cli/cluster/status-table.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';

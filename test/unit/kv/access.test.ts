@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { passwordCredential, tokenCredential } from '../../../src/kv/access/credentials.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { autoCompactionRevision } from '../../../src/kv/index.ts';
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
-import { compact, put, Store } from './store.ts';
+import { autoCompactionRevision } from '../../../src/kv/index.ts';
 import { DEFAULT_HISTORY } from '../../../src/wire/node-defaults.ts';
+import { compact, put, Store } from './store.ts';
 
 /** One put per second: second s creates revision s + 2. */
 function afterSeconds(seconds: number): Store {

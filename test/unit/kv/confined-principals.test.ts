@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Principal } from '../../../src/kv/index.ts';
+
 import type { Operation, OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../../src/kv/index.ts';
 import { applyRules } from '../../support/access-rules.ts';
 import { bytes, PAGE, request, Store } from './store.ts';
 

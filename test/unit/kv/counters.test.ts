@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { parseCounter, formatCounter } from '../../../src/kv/records/counter.ts';
+import { formatCounter, parseCounter } from '../../../src/kv/records/counter.ts';
 import { bytes, increment, put, Store, text } from './store.ts';
 
 const MAX = 2n ** 63n - 1n;

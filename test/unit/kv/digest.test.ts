@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { Murmur128 } from '../../../src/kv/digest/murmur128.ts';
 import type { KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { Murmur128 } from '../../../src/kv/digest/murmur128.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
 import { hashScalars, RecordHasher } from '../../../src/kv/digest/state-hash.ts';
 import { KvState, type KvTables } from '../../../src/kv/state/state.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { MAX_EVENT_LOG_RECORDS } from '../../../src/kv/event-log/event-log-table.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import type { EventLogKind } from '../../../src/ops/event-log.ts';

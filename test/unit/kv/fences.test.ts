@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 
+import type {
+  Fence,
+  PutOperation,
+  WriteOperation,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import {
   createStateMachine,
   type Operation,
   type OperationResponse,
   StateRestorer,
 } from '../../../src/kv/index.ts';
-import type {
-  Fence,
-  PutOperation,
-  WriteOperation,
-} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { between, bytes, increment, one, PAGE, put, remove, Store, text } from './store.ts';
 
 const WAIT_QUEUE = '~lock/a#';

@@ -4,6 +4,7 @@
  * their responses from these.
  */
 import { expect, test } from 'vitest';
+
 import {
   requiredPermissions,
   requiredPermissionsForQuery,
@@ -11,10 +12,10 @@ import {
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { runToCompletion } from '../../../src/kv/entry/partially-applied-entry.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { accessStateOf, applyRules } from '../../support/access-rules.ts';
 import { ALL, between, bytes, one, PAGE, request, SCAN, Store, text } from './store.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 /** A number, so that it is also the value of a counter. */
 const MARKER = '987654321';

@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
+
 import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import { ImportWriter } from '../../../src/migration/import-writer.ts';
 import { checkImport } from '../../../src/server/loop/watches/rejections.ts';
 import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
-import { ALL, bytes, put, Store } from './store.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { ALL, bytes, put, Store } from './store.ts';
 
 const NO_CHANGES = { ifRevision: 0, changes: [] };
 

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
-import { KeyEventIndex } from '../../../src/kv/history/key-event-index.ts';
-import { EventRing } from '../../../src/kv/history/event-ring.ts';
-import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
+
 import { WorkMeter } from '../../../src/kv/cost/meter.ts';
+import { EventRing } from '../../../src/kv/history/event-ring.ts';
+import { KeyEventIndex } from '../../../src/kv/history/key-event-index.ts';
+import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
+import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
 
 const HASH = { a: 1, b: 2, c: 3, d: 4 };
 

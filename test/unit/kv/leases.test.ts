@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
-import { createStateMachine, type Operation, type OperationResponse } from '../../../src/kv/index.ts';
 import type {
   MetadataResult,
   PutOperation,
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { createStateMachine, type Operation, type OperationResponse } from '../../../src/kv/index.ts';
 import { ALL, bytes, increment, one, PAGE, put, remove, request, Store, text } from './store.ts';
 
 const TERM = 4;

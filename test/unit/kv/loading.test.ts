@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 import { type Operation, StateRestorer, type StateRow } from '../../../src/kv/index.ts';
 import { sortKeys } from '../../../src/kv/tables/sort-keys.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { ALL, between, put, remove, Store } from './store.ts';
-import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 /** Every number below `count` once, in a mixed order. */
 function shuffled(count: number): readonly string[] {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import {
-  type Principal,
   createStateMachine,
   type Operation,
   type OperationResponse,
+  type Principal,
   StateRestorer,
 } from '../../../src/kv/index.ts';
-import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { codeOf } from './session-store.ts';
 import { bytes, PAGE, request, Store } from './store.ts';
 

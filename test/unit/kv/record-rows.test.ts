@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 
-import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
+import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
 import { RecordRows, type RowNumber } from '../../../src/kv/rows/record-rows.ts';
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
 import { ValueDefragmenter } from '../../../src/kv/rows/value-defragmenter.ts';
 import { bytes } from './store.ts';
-import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 const key = bytes('key');
 const rowsInMemory = (): RecordRows => new RecordRows(new ValueBlocks(new WorkMeter(), ALL_IN_MEMORY));

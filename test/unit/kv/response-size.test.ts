@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 
 import type { Operation, TxnOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { ALL, bytes, one, PAGE, remove, SCAN, Store } from './store.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
+import { ALL, bytes, one, PAGE, remove, SCAN, Store } from './store.ts';
 
 const MIB = 1 << 20;
 const LIMIT = { code: 'RESULT_TOO_LARGE', limit: 8 * MIB } as const;

@@ -5,7 +5,7 @@ import type {
   ScanQuery,
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { ALL, bytes, PAGE, put, remove, one, SCAN, Store, text } from './store.ts';
+import { ALL, bytes, one, PAGE, put, remove, SCAN, Store, text } from './store.ts';
 
 const NO_BOUND: RevisionFilter = {
   minModRevision: 0,

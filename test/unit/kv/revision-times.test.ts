@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
 
 test('a revision has a period that contains its time, unless it came in a snapshot', () => {

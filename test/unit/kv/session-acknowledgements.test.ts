@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { codeOf, PRINCIPAL, Sessions } from './session-store.ts';
 
 const INCREMENT = { type: 'increment', key: Uint8Array.of(1), by: 1n } as const;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
-import { SessionDigest } from '../../../src/kv/sessions/session-digest.ts';
-import type { HashedResponse, HashedSession } from '../../../src/kv/sessions/session-digest.ts';
 import { hashPrincipal } from '../../../src/kv/digest/state-hash.ts';
+import type { HashedResponse, HashedSession } from '../../../src/kv/sessions/session-digest.ts';
+import { SessionDigest } from '../../../src/kv/sessions/session-digest.ts';
 
 const RESPONSES = 5_000;
 const NEW = { hash: null, isDirty: false };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { PRINCIPAL, open, Sessions } from './session-store.ts';
+import { open, PRINCIPAL, Sessions } from './session-store.ts';
 import { increment, PAGE } from './store.ts';
 
 describe('a session belongs to the principal that has opened it', () => {

@@ -1,13 +1,13 @@
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import {
-  type Principal,
   createStateMachine,
   type Operation,
   type OperationResponse,
+  type Principal,
   type StateLimits,
 } from '../../../src/kv/index.ts';
-import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { request, Store } from './store.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 interface Place {
   readonly acknowledgedThrough?: number;

@@ -1,18 +1,18 @@
+import type {
+  Condition,
+  HistoricalQuery,
+  KeyRange,
+  QueryResult,
+  ScanQuery,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { CommittedRequest, PageLimits } from '../../../src/kv/contract/request.ts';
 import {
   createStateMachine,
   type KvRecord,
   type Operation,
   type OperationResponse,
 } from '../../../src/kv/index.ts';
-import type {
-  Condition,
-  KeyRange,
-  HistoricalQuery,
-  QueryResult,
-  ScanQuery,
-} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
 export const text = (value: Uint8Array): string => Buffer.from(value).toString('latin1');

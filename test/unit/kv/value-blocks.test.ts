@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
-import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, bytes, compact, one, put, remove, SCAN, Store } from './store.ts';
 
 const KIB = 1_024;

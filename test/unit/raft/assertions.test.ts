@@ -1,5 +1,6 @@
 /** The assertions that guard Raft's safety rules in production, where the whole state is not checked. */
 import { expect, test } from 'vitest';
+
 import { storePulledEntries } from '../../../src/raft/elections/catch-up.ts';
 import { onVote } from '../../../src/raft/elections/election.ts';
 import {
@@ -10,8 +11,8 @@ import {
 } from '../../../src/raft/elections/role-transitions.ts';
 import { type Entry, Raft } from '../../../src/raft/index.ts';
 import { createRaftState } from '../../../src/raft/raft.ts';
-import { Progress } from '../../../src/raft/state/progress.ts';
 import { commitThrough } from '../../../src/raft/state/commit.ts';
+import { Progress } from '../../../src/raft/state/progress.ts';
 import type { RaftState } from '../../../src/raft/state/raft-state.ts';
 import { storeEntries, truncateFrom } from '../../../src/raft/state/store-entries.ts';
 import { Disk } from '../../property/raft/disk.ts';

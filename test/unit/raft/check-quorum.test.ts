@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Message } from '../../../src/raft/index.ts';
 import { Cluster } from './cluster.ts';
 

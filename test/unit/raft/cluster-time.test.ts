@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { RaftLog } from '../../../src/raft/log/log.ts';
 import { knownClusterTimeMs } from '../../../src/raft/state/cluster-time.ts';
 import { nodeId } from '../../property/raft/ids.ts';

@@ -1,10 +1,10 @@
 import {
   describeMessage,
   describePosition,
-  type Raft,
-  type RaftInput,
   type Membership,
   type Message,
+  type Raft,
+  type RaftInput,
   type RaftOptions,
   type RaftStatus,
 } from '../../../src/raft/index.ts';

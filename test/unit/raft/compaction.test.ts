@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 /**

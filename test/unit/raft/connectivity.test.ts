@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+
 import { RandomSource } from '../../../src/sim/kernel/random.ts';
-import { allLinks, hasHub, linksByBits, star } from '../../support/connectivity.ts';
 import type { Links } from '../../support/connectivity.ts';
+import { allLinks, hasHub, linksByBits, star } from '../../support/connectivity.ts';
 import { Cluster } from './cluster.ts';
 
 const E_MS = 600;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { RaftOptions } from '../../../src/raft/index.ts';
 import { bytes, Cluster } from './cluster.ts';
 

@@ -3,8 +3,9 @@
  * being written.
  */
 import { describe, expect, test } from 'vitest';
-import type { RaftOptions } from '../../../src/raft/index.ts';
+
 import type { VoteResponse } from '../../../src/raft/contract/message.ts';
+import type { RaftOptions } from '../../../src/raft/index.ts';
 import { DiskLatencyEstimator } from '../../../src/raft/state/disk-latency.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';

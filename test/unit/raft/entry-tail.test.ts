@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
+
 import { EntryTail } from '../../../src/raft/log/entry-tail.ts';
 
 setFlagsFromString('--expose-gc');

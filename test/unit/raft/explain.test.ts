@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 /** Returns a cluster with a leader, and the reasons that its nodes give from then on. */

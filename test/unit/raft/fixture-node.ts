@@ -6,14 +6,14 @@ import {
   describeWrite,
   type Entry,
   type LogFetch,
-  type RaftInput,
+  type LogWrite,
   type MemberId,
   type Membership,
   type Message,
-  type RaftOutput,
   Raft,
+  type RaftInput,
   type RaftOptions,
-  type LogWrite,
+  type RaftOutput,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
 import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 const NAMES = ['A', 'B', 'C'];

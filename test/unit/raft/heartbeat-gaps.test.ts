@@ -1,5 +1,6 @@
 /** On an unreliable network or an overloaded machine, healthy nodes can be silent for a while. */
 import { describe, expect, test } from 'vitest';
+
 import { HeartbeatGaps } from '../../../src/raft/state/heartbeat-gaps.ts';
 import { Cluster } from './cluster.ts';
 

@@ -1,5 +1,6 @@
 /** Every use of a quorum, while the voters change from ABC to ADE. F and G are learners. */
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 import { change, members } from './memberships.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 test('the leader reports a follower that has lost entries it had acknowledged, and no other follower', () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { RaftLog } from '../../../src/raft/log/log.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { change, members } from './memberships.ts';

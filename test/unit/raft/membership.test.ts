@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 import { change, ids, members } from './memberships.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 test('a disconnected node requests pre-votes in vain, keeps its term, and does not disturb the others when it returns', () => {

@@ -1,5 +1,6 @@
 /** A process that was paused handles its own timer first, and then the messages that arrived in the meantime. */
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 /** A is the leader, and all nodes know that. */

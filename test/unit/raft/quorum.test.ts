@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+
+import type { MemberId, Membership } from '../../../src/raft/index.ts';
 import {
-  isQuorum as isQuorumInCore,
   highestQuorumValue,
+  isQuorum as isQuorumInCore,
   tallyVotes,
 } from '../../../src/raft/members/quorum.ts';
-import type { MemberId, Membership } from '../../../src/raft/index.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 
 /** Returns every membership of up to five names in either half, with every possible overlap. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { nodeId } from '../../property/raft/ids.ts';
 import { bytes, Cluster } from './cluster.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { HEALTHY } from '../../../src/raft/contract/message.ts';
 import type { RaftInput } from '../../../src/raft/index.ts';
 import { bytes, Cluster } from './cluster.ts';

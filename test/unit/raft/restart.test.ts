@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Cluster } from './cluster.ts';
 
 test('a restarted node applies entries up to its stored commit index immediately, without waiting for a leader', () => {

@@ -1,5 +1,6 @@
 /** Shows that the test cluster detects a violation of each property of Figure 3, caused by forged messages or disks. */
 import { expect, test } from 'vitest';
+
 import { nodeId } from '../../property/raft/ids.ts';
 import { bytes, Cluster } from './cluster.ts';
 

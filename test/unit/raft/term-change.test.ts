@@ -1,5 +1,6 @@
 /** What a node knew or promised in one term must not count in the next. */
 import { expect, test } from 'vitest';
+
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 

@@ -1,5 +1,6 @@
 /** Messages that are late, repeated or faulty. Most are real messages with one field changed. */
 import { expect, test } from 'vitest';
+
 import type { Entry, Message } from '../../../src/raft/index.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';

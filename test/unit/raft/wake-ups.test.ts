@@ -1,5 +1,6 @@
 /** How often a leader wakes and sends when it has little to do. */
 import { expect, test } from 'vitest';
+
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { WriteQueue } from '../../../src/raft/log/write-queue.ts';
 
 const HARD_STATE = { term: 1, votedFor: null };

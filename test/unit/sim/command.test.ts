@@ -1,7 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
+
 import { runSimCommand } from '../../../src/sim/command/command.ts';
-import { generatePlan, FAULT_KINDS, minimize, runPlan } from '../../../src/sim/index.ts';
 import { formatViolation, replayCommand } from '../../../src/sim/command/violation-report.ts';
+import { FAULT_KINDS, generatePlan, minimize, runPlan } from '../../../src/sim/index.ts';
 import { fakeIo } from '../cli/fake-io.ts';
 
 async function sim(line: string) {

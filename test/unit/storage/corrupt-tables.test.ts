@@ -17,13 +17,13 @@ import { expect, test } from 'vitest';
 
 import { Deferred } from '../../../src/base/deferred.ts';
 import {
-  openOfflineDirectory,
   checkNodeCanStart,
+  openOfflineDirectory,
 } from '../../../src/server/restore/inspection/offline-directory.ts';
+import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
+import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { findDatabaseCorruption } from '../../../src/storage/level-files/read-database.ts';
 import { findTableCorruption, readTable } from '../../../src/storage/level-files/table-file.ts';
-import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
-import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';
 import { openDirectory, openLogIn, temporaryDirectory } from './fixtures.ts';

@@ -1,11 +1,12 @@
 import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
+
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
+import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
-import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { openDirectory, openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
 import { append, commands, writeToLog } from './log-calls.ts';
 

@@ -4,8 +4,9 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { NodeFileEngine } from '../../../src/storage/disk/file-engine.ts';
+
 import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
+import { NodeFileEngine } from '../../../src/storage/disk/file-engine.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';

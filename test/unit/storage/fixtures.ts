@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { cp, mkdtemp, rm, readdir } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { onTestFinished } from 'vitest';
+
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';

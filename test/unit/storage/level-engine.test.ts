@@ -1,8 +1,9 @@
 import { mkdir, readdir, rm, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+
 import { type LevelEngine, openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
-import { temporaryDirectory, rejection } from './fixtures.ts';
+import { rejection, temporaryDirectory } from './fixtures.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { LogCheckCursor, LogCheck, LogStore } from '../../../src/storage/index.ts';
+
+import type { LogCheck, LogCheckCursor, LogStore } from '../../../src/storage/index.ts';
 import { blockKey, stateKey } from '../../../src/storage/log/keys.ts';
 import { append, commands, writeToLog } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';

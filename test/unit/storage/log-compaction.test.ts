@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+
 import type { LogStore } from '../../../src/storage/index.ts';
 import { blockKey } from '../../../src/storage/log/keys.ts';
-import { append, commands, readEntries, readWholeLog, writeToLog } from './log-calls.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
+import { append, commands, readEntries, readWholeLog, writeToLog } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { freshDisk, openOn, snapshotsOn } from './memory-log.ts';
 import { makeSnapshot } from './snapshot-calls.ts';

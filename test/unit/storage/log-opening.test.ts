@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+
 import type { LogPosition } from '../../../src/raft/contract/types.ts';
-import type { LogStore } from '../../../src/storage/index.ts';
 import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
+import type { LogStore } from '../../../src/storage/index.ts';
 import { blockKey } from '../../../src/storage/log/keys.ts';
 import { initialWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { rejection } from './fixtures.ts';

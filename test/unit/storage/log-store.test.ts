@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+
 import { blockKey } from '../../../src/storage/log/keys.ts';
 import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
 import { append, command, commands, nodeId, readEntries, readWholeLog, writeToLog } from './log-calls.ts';

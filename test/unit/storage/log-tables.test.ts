@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, writeToLog } from './log-calls.ts';

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { readLostState } from '../../../src/server/restore/inspection/lost-state.ts';
 import { type DataDirectory, openDataDirectory } from '../../../src/storage/index.ts';

@@ -1,10 +1,10 @@
-import { takeUpToBytes } from '../../../src/storage/contract/take-up-to-bytes.ts';
 import type {
   EngineBatch,
   EngineRecord,
   FileEngine,
   KeyValueEngine,
 } from '../../../src/storage/contract/interfaces.ts';
+import { takeUpToBytes } from '../../../src/storage/contract/take-up-to-bytes.ts';
 import type { SnapshotFilesOptions } from '../../../src/storage/snapshots/snapshot-files.ts';
 
 type Done = (error: Error | null) => void;

@@ -1,8 +1,8 @@
 import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { openLog } from '../../../src/storage/index.ts';
-import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { initialWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
+import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { MEMBERS } from './log-calls.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { CLUSTER_ID } from './snapshot-calls.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { readAhead } from '../../../src/storage/index.ts';
 import { turn } from './memory-disk.ts';
 

@@ -1,19 +1,20 @@
 import { describe, expect, it } from 'vitest';
+
+import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
 import { blockKey, stateKey } from '../../../src/storage/log/keys.ts';
-import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { decodeState, encodeState } from '../../../src/storage/log/state-record.ts';
 import {
-  initialWatermarkFile,
   decodeWatermarkFile,
+  initialWatermarkFile,
   SLOT_BYTES,
   WATERMARK_FILE,
 } from '../../../src/storage/log/watermark-slots.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { rejection } from './fixtures.ts';
 import { append, commands, readWholeLog, writeToLog } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, INCARNATION, openOn } from './memory-log.ts';
-import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
 /**
  * Returns a log with the blocks 1 to 10, 11 to 20 and 21 to 30, all durable. If it was closed, the watermark is at

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
+
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
+import { type IdentityRecord, newIdentity } from '../../../src/storage/directory/identity.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
 import { openDirectory } from './fixtures.ts';

@@ -1,9 +1,10 @@
 import { crc32 } from 'node:zlib';
+
 import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type {
   IncomingSnapshot,
-  SnapshotMetadata,
   SnapshotManifest,
+  SnapshotMetadata,
   SnapshotStore,
   SnapshotWriter,
 } from '../../../src/storage/index.ts';

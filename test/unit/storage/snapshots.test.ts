@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { Deferred } from '../../../src/base/deferred.ts';
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { encodeManifest } from '../../../src/storage/snapshots/manifest.ts';
@@ -8,15 +9,15 @@ import { MemoryDisk, turn } from './memory-disk.ts';
 import { CHUNK_BYTES, snapshotsOn } from './memory-log.ts';
 import {
   chunksOf,
-  writeChunk,
   contentOf,
-  metadataAt,
   fetchSnapshot,
   idAt,
   makeSnapshot,
+  metadataAt,
   readSnapshot,
   skipStoredChunks,
   snapshotAt,
+  writeChunk,
 } from './snapshot-calls.ts';
 
 const AT_20 = { index: 20, term: 3 };

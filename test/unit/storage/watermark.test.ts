@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import type { LogStore } from '../../../src/storage/index.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { rejection } from './fixtures.ts';

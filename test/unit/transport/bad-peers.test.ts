@@ -2,18 +2,17 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
-
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
-import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { FakePeer } from './fake-peer.ts';
 import { hello } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';
 import { append, endpointOf, forward, readIndexRequest } from './messages.ts';
-import { MAX_FRAME_BYTES, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
+import { drainSockets, HEARTBEAT_MS, MAX_FRAME_BYTES, TestNode, until } from './test-node.ts';
 
 const ping: PeerMessage = { type: 'ping' };
 

@@ -1,5 +1,4 @@
 import { Socket } from 'node:net';
-
 import { expect, test } from 'vitest';
 
 import { ConnectionLimit } from '../../../src/transport/listener/connection-limit.ts';

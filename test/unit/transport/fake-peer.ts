@@ -4,8 +4,8 @@ import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/
 import type { PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { hello } from './hellos.ts';
-import { until } from './test-node.ts';
 import type { TestNode } from './test-node.ts';
+import { until } from './test-node.ts';
 
 /** A peer that only sends the test's messages and never answers by itself. */
 export class FakePeer {

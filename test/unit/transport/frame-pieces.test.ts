@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
-import { decodePeerFrame, encodeFragment } from '../../../src/wire/messages/peer-codec.ts';
 
-import { splitFrame, FrameAssembler } from '../../../src/transport/peers/frame-pieces.ts';
-import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import { FrameAssembler, splitFrame } from '../../../src/transport/peers/frame-pieces.ts';
+import {
+  decodePeerFrame,
+  encodeFragment,
+  encodePeerMessages,
+} from '../../../src/wire/messages/peer-codec.ts';
 import { forward, readIndexRequest } from './messages.ts';
 import { addressesOf, TestNode, until } from './test-node.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
-import { checkHello } from '../../../src/transport/peers/handshake.ts';
 import type { HandshakeContext } from '../../../src/transport/peers/handshake.ts';
+import { checkHello } from '../../../src/transport/peers/handshake.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import type { PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 import { clusterId, genesisOf, hello, identity, incarnationOf } from './hellos.ts';

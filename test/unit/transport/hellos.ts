@@ -1,5 +1,5 @@
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
-import type { Genesis, PeerHello, JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Genesis, JoinRequest, PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 
 export const VOTERS: readonly string[] = ['n1', 'n2', 'n3'];
 

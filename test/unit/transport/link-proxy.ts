@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { endpointOf } from './messages.ts';

@@ -1,27 +1,26 @@
 import { once } from 'node:events';
-import { createServer, request } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { connect } from 'node:net';
+import { createServer, request } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { connect } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect as connectToCluster } from '../../../src/client/index.ts';
 import { checkUpgradeHeaders } from '../../../src/transport/listener/header-checks.ts';
-import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
-import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
 import type { AnyRequest, ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { formatRawRejection } from '../../../src/transport/listener/rejections.ts';
 import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 import { ManualClock } from './manual-clock.ts';
 import { drainSockets, until } from './test-node.ts';
-import { testOverTrials } from '../../support/trials/trials.ts';
 
 const UPGRADE = [
   'GET / HTTP/1.1',

@@ -1,8 +1,8 @@
 import type { Server } from 'node:net';
 
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 
 function isNodeId(name: string): name is MemberId {
   return name.length > 0;

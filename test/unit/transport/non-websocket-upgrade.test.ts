@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-
 import { expect, test } from 'vitest';
 
-import { listen, type Listener } from '../../../src/transport/listener/listener.ts';
+import { type Listener, listen } from '../../../src/transport/listener/listener.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 
 /** Answers with the request, and with the number of listeners for the end of the connection. */

@@ -5,7 +5,7 @@ import { incarnationOf } from './hellos.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { ManualClock } from './manual-clock.ts';
 import { forward, readIndexRequest } from './messages.ts';
-import { addressesOf, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
+import { addressesOf, drainSockets, HEARTBEAT_MS, TestNode, until } from './test-node.ts';
 
 /** Two nodes with the same manual clock, and a network between them that the test controls. */
 async function pair(): Promise<

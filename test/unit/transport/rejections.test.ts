@@ -1,8 +1,8 @@
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
 
-import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
@@ -10,7 +10,7 @@ import { FakePeer } from './fake-peer.ts';
 import { clusterId, genesisOf, hello, incarnationOf, joinRequest } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';
 import { readIndexRequest } from './messages.ts';
-import { addressesOf, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
+import { addressesOf, drainSockets, HEARTBEAT_MS, TestNode, until } from './test-node.ts';
 
 interface Case {
   readonly what: string;

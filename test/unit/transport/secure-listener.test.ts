@@ -1,17 +1,16 @@
 import { once } from 'node:events';
 import { connect as connectPlain } from 'node:net';
-import { connect } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
-
+import { connect } from 'node:tls';
 import { expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
-import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
-import { certificateOf, type TlsKeys } from '../../../src/transport/sockets/tls-keys.ts';
-import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
 import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
+import { certificateOf, type TlsKeys } from '../../../src/transport/sockets/tls-keys.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';

@@ -1,17 +1,17 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { Clock } from '../../../src/base/clock.ts';
-import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
-import type { LinkCloseReason } from '../../../src/transport/peers/peer-link-deps.ts';
-import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';
-import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
-import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
 import type { ListenerLimits } from '../../../src/transport/listener/listener-options.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
+import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';
+import type { LinkCloseReason } from '../../../src/transport/peers/peer-link-deps.ts';
 import { PeerLinks } from '../../../src/transport/peers/peer-links.ts';
 import type { LinkWarning, PeerStats } from '../../../src/transport/peers/peer-links-types.ts';
-import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { identity, VOTERS } from './hellos.ts';
 

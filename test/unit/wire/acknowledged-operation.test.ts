@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
+
+import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
 import {
   decodeOperationWithAck,
   prependSessionAck,
 } from '../../../src/wire/operations/acknowledged-operation.ts';
-import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { peekKey } from '../../../src/wire/operations/header.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { codeOf } from './code-of.ts';
 import { OPERATIONS } from './samples.ts';

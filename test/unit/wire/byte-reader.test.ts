@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+
 import { ByteReader } from '../../../src/wire/bytes/byte-reader.ts';
 
 it('after a read past the end, a reader returns only zeros and empty arrays, even if bytes are left', () => {

@@ -1,4 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
+
 import type { ByteReader } from '../../../src/wire/bytes/byte-reader.ts';
 import { ChunkedBytes } from '../../../src/wire/bytes/chunked-bytes.ts';
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import { decodeEntries, encodedEntriesBytes, encodeEntries } from '../../../src/wire/log/entry-codec.ts';

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
+
+import type { EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import {
   decodeEnvelope,
   encodeEnvelope,
-  peekClusterTime,
   maxEncodedRequestBytes,
+  peekClusterTime,
 } from '../../../src/wire/log/envelope.ts';
-import type { EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from './samples.ts';
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { SERVER_MESSAGES } from './samples.ts';

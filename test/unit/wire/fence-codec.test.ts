@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Operation, PutOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 

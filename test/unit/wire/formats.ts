@@ -5,9 +5,9 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import {
   CLIENT_MESSAGES,
   OPERATIONS,

@@ -1,11 +1,12 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
-import { MAX_CLIENT_FRAME_ELEMENTS, maxClientFrameBytes } from '../../../src/wire/defaults.ts';
+
 import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
+import { MAX_CLIENT_FRAME_ELEMENTS, maxClientFrameBytes } from '../../../src/wire/defaults.ts';
+import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
+import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 
 const LIMITS = { maxFrameBytes: 4 * 1024 * 1024 };

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';

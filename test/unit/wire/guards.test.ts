@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
+
+import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import {
   decodeClientFrame,
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { isList, packFrame, unpackFrame } from '../../support/any-frame.ts';
-import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import { decodePeerFrame } from '../../../src/wire/messages/peer-codec.ts';
+import { isList, packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { FRAMES, LIMITS } from './formats.ts';
 import { CLIENT_MESSAGES } from './samples.ts';

@@ -1,24 +1,25 @@
 import { describe, expect, it } from 'vitest';
+
+import {
+  MAX_CLIENT_FRAME_ELEMENTS,
+  MAX_SERVER_FRAME_BYTES,
+  maxClientFrameBytes,
+  maxPeerFrameBytes,
+} from '../../../src/wire/defaults.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import {
   decodeClientFrame,
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { userPrincipal } from '../../../src/wire/names/principals.ts';
-import {
-  MAX_CLIENT_FRAME_ELEMENTS,
-  maxClientFrameBytes,
-  maxPeerFrameBytes,
-  MAX_SERVER_FRAME_BYTES,
-} from '../../../src/wire/defaults.ts';
-import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
-import { prefixRange } from '../../../src/wire/keys/ranges.ts';
+import { userPrincipal } from '../../../src/wire/names/principals.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { negotiateVersion } from '../../../src/wire/versions.ts';
 import { CLIENT_MESSAGES, RAFT_MESSAGES } from './samples.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 const MIB = 1024 * 1024;
 const key = new Uint8Array(4_096).fill(0x6b);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { decodeServerFrame, encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 
 const events = new Uint8Array([1, 2, 3]);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { codeOf } from './code-of.ts';

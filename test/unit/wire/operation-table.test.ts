@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { OPS, SPECS } from '../../../src/ops/index.ts';
 import { FEATURE_LEVELS } from '../../../src/wire/versions.ts';
 

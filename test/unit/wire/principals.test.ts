@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { addressPrincipal, userPrincipal, isPrincipal } from '../../../src/wire/names/principals.ts';
+
+import { addressPrincipal, isPrincipal, userPrincipal } from '../../../src/wire/names/principals.ts';
 
 test('the identity of a principal contains its kind, so a user named node is not a node', () => {
   expect(userPrincipal('node')).toBe('user:node');

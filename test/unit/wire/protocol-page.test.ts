@@ -1,14 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+
+import type { ErrorDetails } from '../../../src/wire/errors.ts';
 import {
   decodeClientFrame,
   decodeServerFrame,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import type { ErrorDetails } from '../../../src/wire/errors.ts';
 import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { FRAMES, LIMITS } from './formats.ts';
 import { unpackFrame } from '../../support/any-frame.ts';
+import { FRAMES, LIMITS } from './formats.ts';
 
 const page = readFileSync(new URL('../../../docs/reference/protocol.md', import.meta.url), 'utf8');
 

@@ -1,8 +1,9 @@
 /** Pins the encoding that is derived from ops/queries.ts: reordering the fields of a row would break existing clients. */
 import { expect, test } from 'vitest';
+
 import type { MetadataQuery, MetadataResult, QueryName } from '../../../src/ops/queries.ts';
-import { decodeReadTxn, queryResult, queryShape } from '../../../src/wire/messages/shared-shapes.ts';
 import { packFrame } from '../../../src/wire/frames/frame.ts';
+import { decodeReadTxn, queryResult, queryShape } from '../../../src/wire/messages/shared-shapes.ts';
 
 const key = Uint8Array.of(0x6b);
 const owned = { id: 1n, principal: 'node', ttlMs: 2, remainingMs: 3 } as const;

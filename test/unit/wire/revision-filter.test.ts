@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { HistoricalQuery, TxnOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { LIMITS } from './formats.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 const historical: HistoricalQuery = {
   type: 'historical',

@@ -1,7 +1,7 @@
 /** One message of each kind, with a different value in each field. The types ensure that the lists are complete. */
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { HEALTHY } from '../../../src/raft/contract/message.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
+import { HEALTHY } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';

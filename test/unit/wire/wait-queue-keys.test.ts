@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
+
+import { toSequentialKey, waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { zoneLosses } from '../../../src/wire/names/zones.ts';
 
 /** Each letter is a member of that zone. A capital one is a voter, and `?` is a voter without a zone. */

@@ -7,11 +7,11 @@
  * called a *blocker*. Later writes to its key wait until it has completed or was resent on the current connection.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { PendingRequestQueue } from './request-queue.ts';
 import type { LeaderReport } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { writtenKeyOf, type PendingRequest } from '../state/request.ts';
+import { type PendingRequest, writtenKeyOf } from '../state/request.ts';
 import type { UsableConnections } from '../state/routing.ts';
+import { PendingRequestQueue } from './request-queue.ts';
 
 /**
  * The state of one key: its blockers (earlier writes that await a retry or are in flight on another connection), and

@@ -4,18 +4,18 @@
  * rejected with OVERLOADED if it would wait for too much of that time.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { KeyWriteOrder } from './key-write-order.ts';
-import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
+import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
+import type { RetryBudget } from '../rules/retry-policy.ts';
+import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
+import { needsSequenceNumber } from '../sessions/session-writes.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
+import type { PendingRequest, TimeoutKind } from '../state/request.ts';
+import { REVISION_READ } from '../state/rollback-detector.ts';
+import { KeyWriteOrder } from './key-write-order.ts';
 import { QueueProgress } from './queue-progress.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
-import type { PendingRequest, TimeoutKind } from '../state/request.ts';
-import type { RetryBudget } from '../rules/retry-policy.ts';
-import { needsSequenceNumber } from '../sessions/session-writes.ts';
-import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
-import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
-import { REVISION_READ } from '../state/rollback-detector.ts';
+import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
 
 export class SendQueues {
   readonly #urgentLane = new PendingRequestQueue();

@@ -22,7 +22,7 @@ import {
   peekOperationType,
 } from '../../../wire/operations/header.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { writtenKeyOf, type PendingRequest } from '../state/request.ts';
+import { type PendingRequest, writtenKeyOf } from '../state/request.ts';
 
 export class StaleRetryGuard {
   #sends = 0;

@@ -2,14 +2,14 @@ import {
   type AnyQuery,
   type Bytes,
   isMetadata,
-  type Revision,
   type RequestedReadLevel,
+  type Revision,
   variableBytesOf,
 } from '../../../wire/messages/client-protocol.ts';
+import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { nameOfOperation } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
-import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
-import { isLinearizable } from '../../../wire/messages/read-level.ts';
+import { isRenewal, isRenewalOrSessionOpen, isSheddable } from '../../../wire/operations/write-priority.ts';
 
 export interface WriteId {
   readonly session: bigint;

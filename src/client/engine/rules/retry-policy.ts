@@ -1,14 +1,15 @@
 /** Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of retries. */
-import type { Millis } from '../../../base/clock.ts';
+
 import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';
+import type { Millis } from '../../../base/clock.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import {
-  RETRY_BUDGET_CAP,
-  RETRY_BUDGET_PER_REQUEST,
-  RETRY_BUDGET_PER_SECOND,
   REDIAL_BASE_MS,
   REDIAL_CAP_MS,
   RETRY_BASE_MS,
+  RETRY_BUDGET_CAP,
+  RETRY_BUDGET_PER_REQUEST,
+  RETRY_BUDGET_PER_SECOND,
   RETRY_CAP_MS,
 } from './timeouts-and-limits.ts';
 

@@ -11,22 +11,22 @@
  * The requests that open and renew a session are safe to repeat on any node.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { errorFromFailure } from '../../../wire/failure-to-error.ts';
+import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
-import type { RequestResult } from '../state/request.ts';
+import type { RequestPayload } from '../rules/request-payload.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
-import { SequenceWindow } from '../state/sequence-window.ts';
 import {
   ACK_TIMEOUT_MS,
   RENEW_RETRY_DELAY_MS,
   RENEWALS_PER_TTL,
-  SESSION_RETRY_DELAY_MS,
   SESSION_REQUEST_TIMEOUT_MS,
+  SESSION_RETRY_DELAY_MS,
   SESSION_TTL_MS,
 } from '../rules/timeouts-and-limits.ts';
-import type { RequestPayload } from '../rules/request-payload.ts';
+import type { RequestResult } from '../state/request.ts';
+import { SequenceWindow } from '../state/sequence-window.ts';
 
 export interface SessionRequestSender {
   /** Sends a request. `onSettled` is called once, with its result. */

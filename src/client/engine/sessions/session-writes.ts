@@ -2,10 +2,11 @@
  * Handles writes in a session. Each write has a sequence number, by which the cluster deduplicates its retries. If the
  * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
  */
-import { responseBytes } from '../../../wire/messages/client-protocol.ts';
+
 import type { QuorateError } from '../../../wire/errors.ts';
-import { withSessionRejection, withOperationId } from '../state/request-errors.ts';
+import { responseBytes } from '../../../wire/messages/client-protocol.ts';
 import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
+import { withOperationId, withSessionRejection } from '../state/request-errors.ts';
 import { WriteSequence } from '../state/sequence-window.ts';
 import type { SessionManager } from './session-manager.ts';
 

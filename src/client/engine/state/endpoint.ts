@@ -2,16 +2,16 @@
 import { withEqualJitter } from '../../../base/backoff.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import type { ConnectionId, NodeConnection } from './node-connection.ts';
 import { type RandomFunction, redialDelayMs } from '../rules/retry-policy.ts';
 import {
-  SHUTDOWN_REDIAL_DELAY_MS,
-  REJECTED_REDIAL_DELAY_MS,
+  ACTIVE_REDIAL_DELAY_MS,
   DIAL_TIMEOUT_MS,
   MIN_STABLE_CONNECTION_MS,
-  ACTIVE_REDIAL_DELAY_MS,
   QUIET_REDIAL_DELAY_MS,
+  REJECTED_REDIAL_DELAY_MS,
+  SHUTDOWN_REDIAL_DELAY_MS,
 } from '../rules/timeouts-and-limits.ts';
+import type { ConnectionId, NodeConnection } from './node-connection.ts';
 
 /** Error codes of permanent rejections: connecting again would give the same error. */
 const PERMANENT_CODES: readonly ErrorCode[] = [

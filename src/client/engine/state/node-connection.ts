@@ -4,27 +4,27 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
 import { maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
-import { RoundTripEstimator } from './proximity.ts';
-import type { OpenWatch, WatchUrgency } from './open-watch.ts';
-import {
-  DEAD_TIMEOUT_MS,
-  MAX_FIRST_UPLOAD_BYTES,
-  MAX_LINK_BYTES,
-  STALE_LEADER_RESEND_DELAY_MS,
-  BUSY_PING_INTERVAL_MS,
-  MAX_PING_INTERVAL_MS,
-  MEASURING_PING_INTERVAL_MS,
-  QUIET_PING_INTERVAL_MS,
-  SUSPECT_TIMEOUT_MS,
-  MIN_UPLOAD_BYTES,
-  MIN_UPLOAD_BYTES_PER_MS,
-} from '../rules/timeouts-and-limits.ts';
 import {
   isKeepAliveRequest,
   isRenewalRequest,
   isWrite,
   type RequestPayload,
 } from '../rules/request-payload.ts';
+import {
+  BUSY_PING_INTERVAL_MS,
+  DEAD_TIMEOUT_MS,
+  MAX_FIRST_UPLOAD_BYTES,
+  MAX_LINK_BYTES,
+  MAX_PING_INTERVAL_MS,
+  MEASURING_PING_INTERVAL_MS,
+  MIN_UPLOAD_BYTES,
+  MIN_UPLOAD_BYTES_PER_MS,
+  QUIET_PING_INTERVAL_MS,
+  STALE_LEADER_RESEND_DELAY_MS,
+  SUSPECT_TIMEOUT_MS,
+} from '../rules/timeouts-and-limits.ts';
+import type { OpenWatch, WatchUrgency } from './open-watch.ts';
+import { RoundTripEstimator } from './proximity.ts';
 
 /** The number that identifies a socket within this client. It is never reused. */
 export type ConnectionId = number;

@@ -9,6 +9,8 @@
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
  */
 import type { Millis } from '../../../base/clock.ts';
+import type { QuorateError } from '../../../wire/errors.ts';
+import type { DecodeResult } from '../../../wire/frames/decoding.ts';
 import type {
   KeyRange,
   RequestId,
@@ -16,12 +18,10 @@ import type {
   ServerMessage,
   WatchFilter,
 } from '../../../wire/messages/client-protocol.ts';
-import type { QuorateError } from '../../../wire/errors.ts';
-import type { DecodeResult } from '../../../wire/frames/decoding.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import {
-  WATCH_CREDIT_STEP_BYTES,
   MIN_WATCH_IDLE_TIMEOUT_MS,
+  WATCH_CREDIT_STEP_BYTES,
   WATCH_WINDOW_BYTES,
 } from '../rules/timeouts-and-limits.ts';
 

@@ -7,9 +7,9 @@
  * completed long ago.
  */
 import type { Millis } from '../../../base/clock.ts';
+import { DeadlineTree } from '../rules/deadline-tree.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
-import { DeadlineTree } from '../rules/deadline-tree.ts';
 
 const MIN_SLOTS = 64;
 

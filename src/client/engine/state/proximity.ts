@@ -9,8 +9,8 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { Revision, Topology } from '../../../wire/messages/client-protocol.ts';
 import {
-  MAX_REPLICATION_LAG_MS,
   HANDSHAKE_RTT_TOLERANCE_MS,
+  MAX_REPLICATION_LAG_MS,
   PROXIMITY_FACTOR,
   PROXIMITY_MARGIN_MS,
   ROUND_TRIP_SAMPLES,

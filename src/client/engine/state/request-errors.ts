@@ -2,18 +2,18 @@
 import type { Millis } from '../../../base/clock.ts';
 import {
   type ErrorCode,
+  errorWithHint,
   type Outcome,
   QuorateError,
   withoutStackTrace,
-  errorWithHint,
 } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { isProxyError } from '../../../wire/proxy-failures.ts';
+import { isWrite } from '../rules/request-payload.ts';
+import { MAX_WAITING_BYTES, OVERLOADED_RETRY_DELAY_MS } from '../rules/timeouts-and-limits.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
-import { MAX_WAITING_BYTES, OVERLOADED_RETRY_DELAY_MS } from '../rules/timeouts-and-limits.ts';
-import { isWrite } from '../rules/request-payload.ts';
 
 /**
  * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster

@@ -11,8 +11,7 @@
  * response (`outcomeUnknown`).
  */
 import type { Millis } from '../../../base/clock.ts';
-import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { peekKey } from '../../../wire/operations/header.ts';
+import type { QuorateError } from '../../../wire/errors.ts';
 import type {
   Bytes,
   ClientMessage,
@@ -20,11 +19,12 @@ import type {
   Revision,
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
-import type { QuorateError } from '../../../wire/errors.ts';
+import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { peekKey } from '../../../wire/operations/header.ts';
 import { toLatin1 } from '../../../wire/operations/txn-check.ts';
-import { type NodeConnection, type RequestPhase, QUEUED } from './node-connection.ts';
-import type { WriteSequence } from './sequence-window.ts';
 import { payloadSizeUpperBound, type RequestPayload } from '../rules/request-payload.ts';
+import { type NodeConnection, QUEUED, type RequestPhase } from './node-connection.ts';
+import type { WriteSequence } from './sequence-window.ts';
 
 type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 export type WriteResponseMessage = Extract<ServerMessage, { type: 'writeResponse' }>;

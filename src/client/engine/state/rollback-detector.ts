@@ -11,10 +11,11 @@
  *   verifying  ──► unverified   the read has timed out
  *   verifying  ──► trusted      the read was served, or has failed for good
  */
-import type { Revision } from '../../../wire/messages/client-protocol.ts';
+
 import { QuorateError } from '../../../wire/errors.ts';
-import type { NodeResponse, PendingRequest } from './request.ts';
+import type { Revision } from '../../../wire/messages/client-protocol.ts';
 import type { RequestPayload } from '../rules/request-payload.ts';
+import type { NodeResponse, PendingRequest } from './request.ts';
 
 export const REVISION_READ: RequestPayload = {
   kind: 'read',

@@ -1,11 +1,11 @@
 /** Chooses the connection for a request. */
 import type { Millis } from '../../../base/clock.ts';
-import { nearestConnections, preferHealthyDisks, preferMatching } from './proximity.ts';
+import { isWrite, needsLeader } from '../rules/request-payload.ts';
+import type { RandomFunction } from '../rules/retry-policy.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch, WatchParams } from './open-watch.ts';
+import { nearestConnections, preferHealthyDisks, preferMatching } from './proximity.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
-import type { RandomFunction } from '../rules/retry-policy.ts';
-import { isWrite, needsLeader } from '../rules/request-payload.ts';
 
 /** The connections that requests can use now. Computed anew each time the engine sends queued requests. */
 export interface UsableConnections {

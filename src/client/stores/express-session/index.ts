@@ -1,6 +1,5 @@
 /** `quorate/express-session`: a session store. It is a separate entry point because it imports `express-session`. */
 import { callbackify } from 'node:util';
-
 import { type SessionData, Store } from 'express-session';
 
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';

@@ -1,8 +1,8 @@
 /** Converts key ranges and records between etcd's representation and Quorate's. */
 import type { Bytes, Compare, KeyRange, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
+import { etcdError } from '../../contract/etcd-errors.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import type { KeyValue } from '../../schema/kv.ts';
-import { etcdError } from '../../contract/etcd-errors.ts';
 
 /** Estimated memory overhead of one record or watch event, in addition to its key and value. */
 export const RECORD_OVERHEAD_BYTES = 256;

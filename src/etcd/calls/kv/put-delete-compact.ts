@@ -1,11 +1,15 @@
 /** Implements etcd's methods `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
+
+import { hasType } from '../../../base/has-type.ts';
 import type {
   KvRecord,
   Operation,
   OperationResponse,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { PartialMessage, MessageOf } from '../../protobuf/message.ts';
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
+import type { MessageOf, PartialMessage } from '../../protobuf/message.ts';
 import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import type {
   CompactionRequest,
@@ -16,14 +20,11 @@ import type {
   PutRequest,
   PutResponse,
 } from '../../schema/kv.ts';
-import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
-import { type CallContext, responseHeader } from '../../contract/call-context.ts';
 import { mapIncrementally } from './incremental-map-sort.ts';
-import { toKeyValue, toKeyRangeOrEmpty } from './key-ranges.ts';
+import { toKeyRangeOrEmpty, toKeyValue } from './key-ranges.ts';
 import { readAllRecords } from './range.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { RevisionReader } from './revision-reader.ts';
-import { hasType } from '../../../base/has-type.ts';
 
 type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 

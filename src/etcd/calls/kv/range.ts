@@ -1,13 +1,13 @@
 /** Implements etcd's method `KV.Range`, which reads a key or a range of keys. */
 import type { KeyRange, KvRecord, RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type { KeyValue, RangeRequest, RangeResponse } from '../../schema/kv.ts';
-import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import { mapIncrementally, sortIncrementally } from './incremental-map-sort.ts';
-import { toKeyValue, toKeyRange } from './key-ranges.ts';
+import { toKeyRange, toKeyValue } from './key-ranges.ts';
 import { estimateRecordMemory, ResponseMemory } from './response-memory.ts';
 import { type RangeScanOptions, type RecordSource, RevisionReader } from './revision-reader.ts';
 

@@ -5,6 +5,8 @@
  * the adapter then reads the records from history (txn-view.ts). It does the same for single keys and previous records
  * if the result has no room for them.
  */
+
+import { hasType } from '../../../base/has-type.ts';
 import type {
   Compare,
   KeyRange,
@@ -17,25 +19,24 @@ import type {
 import { QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import { maxTxnItems } from '../../../wire/operations/txn-decode-budget.ts';
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
-import { etcdError, type EtcdError } from '../../contract/etcd-errors.ts';
-import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
+import { rangesOverlap, toKeyRangeOrEmpty, toKeyValue } from './key-ranges.ts';
 import {
   executeWrite,
+  runWithResultSizeFallback,
   toKeyValues,
   toPutOperation,
   validatePut,
-  runWithResultSizeFallback,
 } from './put-delete-compact.ts';
 import { readAllRecords, readRangeFrom, singleKeyResponse, validateRange } from './range.ts';
-import { toKeyValue, rangesOverlap, toKeyRangeOrEmpty } from './key-ranges.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { type RecordSource, RevisionReader } from './revision-reader.ts';
 import { TxnView } from './txn-view.ts';
-import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
-import { hasType } from '../../../base/has-type.ts';
 
 /** The memory of an operation or comparison while its transaction runs: decoded, converted, and its response. */
 const ITEM_BYTES = 1_024;

@@ -12,13 +12,14 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
+import { Deferred } from '../../../base/deferred.ts';
+import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
-import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { counterKeyFor } from './counter-key.ts';
 
 const OWNER_ONLY = 0o600;

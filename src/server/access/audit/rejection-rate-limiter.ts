@@ -3,7 +3,7 @@
  * request thousands of times a second. Rejections above the limit are counted, and written as one record at the end of
  * each one-minute interval.
  */
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
 import { counterKeyFor } from './counter-key.ts';
 

@@ -24,13 +24,13 @@ import type {
   PresentedCredentials,
 } from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
+import type { AuthFailureLog } from './auth-failures.ts';
 import { ExpiringCredentials } from './expiring-credentials.ts';
-import { type LoginLifetimesDeps, LoginLifetimes } from './login-lifetimes.ts';
+import { LoginLifetimes, type LoginLifetimesDeps } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
+import type { NodeAccess } from './node-access.ts';
 import { PasswordVerifier } from './password-verifier.ts';
 import type { PasswordKey } from './passwords.ts';
-import type { AuthFailureLog } from './auth-failures.ts';
-import type { NodeAccess } from './node-access.ts';
 import { findToken } from './tokens.ts';
 
 interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit'> {

@@ -5,8 +5,8 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
+import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 
 /** About as many as a node computes in `MAX_WAIT_MS`. */

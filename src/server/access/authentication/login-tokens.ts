@@ -6,10 +6,11 @@
  * Use extends its life beyond that expiry (login-lifetimes.ts).
  */
 import { createHash, sign, verify } from 'node:crypto';
+
 import type { AccessRules } from '../../../kv/access/rules.ts';
 import type { VerifiedLogin } from '../../runtime/host/listening.ts';
-import { type PasswordKey, publicKeyOf } from './passwords.ts';
 import { addToCache } from './credential-cache.ts';
+import { type PasswordKey, publicKeyOf } from './passwords.ts';
 
 const TOKEN = /^(login\.([\w-]+)\.(\d{1,15}))\.([\w-]{86})$/u;
 

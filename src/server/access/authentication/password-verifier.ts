@@ -13,13 +13,14 @@
  * Repeating the same wrong password is free, so an application with an old password does not lock out the others on its machine.
  */
 import { createHash, randomBytes } from 'node:crypto';
+
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
+import { addToCache } from './credential-cache.ts';
 import { HashQueue } from './hash-queue.ts';
 import { derivePasswordKey, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';
-import { addToCache } from './credential-cache.ts';
 
 /** A budget has this many attempts at once, and gets one more after each `ATTEMPT_INTERVAL_MS`. */
 export const MAX_ATTEMPTS = 10;

@@ -9,6 +9,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, scrypt } from 'node:crypto';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+
 import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
 
 const SCHEME = 'scrypt1';

@@ -5,8 +5,8 @@
 import { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges, encodeChanges } from '../../../kv/access/change-codec.ts';
 import { paginateRules } from '../../../kv/access/difference.ts';
-import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
+import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { type AccessRecord, decodeAccessRecord } from '../../../storage/index.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { NodeAccess } from './node-access.ts';

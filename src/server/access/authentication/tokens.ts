@@ -1,6 +1,7 @@
 /** Makes access tokens, and finds the token of a request. Tokens are long and random, so a fast hash protects them. */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
+
 import { tokenIdOf } from '../../../kv/access/credentials.ts';
 import type { AccessRules, AccessToken } from '../../../kv/access/rules.ts';
 import { PASSWORD_TOKEN_PREFIX, TOKEN_SUBPROTOCOL } from '../../../wire/versions.ts';

@@ -1,11 +1,11 @@
 /** The rules with which `quorate init --access` bootstraps a cluster. */
 import { encodeChanges } from '../../../kv/access/change-codec.ts';
-import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { diffRules } from '../../../kv/access/difference.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
+import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
-import { parseRulesFile, rulesFromFile } from './rules-parser.ts';
 import { MAX_INITIAL_RULES_BYTES } from '../../../wire/node-defaults.ts';
+import { parseRulesFile, rulesFromFile } from './rules-parser.ts';
 
 /**
  * Returns the text of a rules file as `Genesis.firstRules`. Throws CONFIG_INVALID for an error in the text, and

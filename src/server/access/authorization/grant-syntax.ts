@@ -10,7 +10,8 @@
  *   observe, snapshot, all
  */
 import { isUtf8 } from 'node:buffer';
-import { type Grant, type KeyGrant, grantTargetOf } from '../../../kv/access/rules.ts';
+
+import { type Grant, grantTargetOf, type KeyGrant } from '../../../kv/access/rules.ts';
 import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';

@@ -1,6 +1,7 @@
 /** Why a request is rejected, and the words for a rejection by the access rules. */
+
+import { type AccessDenial, denialErrorCode } from '../../../kv/access/permissions.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
-import { denialErrorCode, type AccessDenial } from '../../../kv/access/permissions.ts';
 import { type SenderIdentity, userNameOf } from '../../../kv/contract/principal.ts';
 import { keyAfter, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';

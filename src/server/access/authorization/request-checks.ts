@@ -1,4 +1,6 @@
-import { limitedPartOfBound } from '../../../wire/keys/ranges.ts';
+import type { AccessState } from '../../../kv/access/access-state.ts';
+import { decodeChanges } from '../../../kv/access/change-codec.ts';
+import { requiredPermissions } from '../../../kv/access/required-permissions.ts';
 import type {
   AnyQuery,
   Bytes,
@@ -8,20 +10,18 @@ import type {
   ReadStep,
   ReadTxn,
 } from '../../../kv/contract/operation-and-query-types.ts';
+import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { MAX_SESSION_TTL_MS } from '../../../kv/sessions/session-table.ts';
 import { type FieldTypes, featureLevelOf, SPECS } from '../../../ops/index.ts';
+import { isMetadata, QUERY_SPECS } from '../../../ops/queries.ts';
+import { MAX_KEYS_PER_READ } from '../../../wire/defaults.ts';
+import { limitedPartOfBound } from '../../../wire/keys/ranges.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { checkValueSize } from '../../../wire/operations/decode-result.ts';
-import { MAX_KEYS_PER_READ } from '../../../wire/defaults.ts';
 import { checkTxn, checkTxnSize } from '../../../wire/operations/txn-check.ts';
 import { releaseForFeatureLevel } from '../../../wire/versions.ts';
-import type { AccessState } from '../../../kv/access/access-state.ts';
-import { decodeChanges } from '../../../kv/access/change-codec.ts';
-import { requiredPermissions } from '../../../kv/access/required-permissions.ts';
-import type { SenderIdentity } from '../../../kv/contract/principal.ts';
-import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import { isMetadata, QUERY_SPECS } from '../../../ops/queries.ts';
+import { describeDenial, type RequestRejection } from './rejections.ts';
 
 /** A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client session. */
 export interface UncheckedWrite {

@@ -18,9 +18,9 @@ import {
   type AccessRules,
   type AccessToken,
   type Grant,
-  type Role,
-  ROOT,
   grantTargetOf,
+  ROOT,
+  type Role,
 } from '../../../kv/access/rules.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';

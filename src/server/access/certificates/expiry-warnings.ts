@@ -1,6 +1,7 @@
 /** Logs a warning once a day for each certificate that expires within 30 days, and an error once it has expired. */
-import type { Logger } from '../../runtime/host/logger.ts';
+
 import { EXPIRY_WARNING_MS } from '../../../wire/node-defaults.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const WARNING_DAYS = EXPIRY_WARNING_MS / DAY_MS;

@@ -7,17 +7,18 @@ import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import type { SecureContext } from 'node:tls';
+
 import type { Clock } from '../../../base/clock.ts';
 import type { SerialSet } from '../../../kv/access/rules.ts';
+import type { CertificateCheckResult, DialPeer, TlsKeys } from '../../../transport/index.ts';
 import { createPeerTlsContext, TlsDialer } from '../../../transport/index.ts';
-import type { DialPeer, TlsKeys, CertificateCheckResult } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import type { AuthenticatedPeer } from '../../runtime/host/listening.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import { describeCertificateProblem } from '../authentication/authenticator.ts';
 import { ExpiryWarnings } from './expiry-warnings.ts';
-import { PolledFile, FilePoller } from './polled-files.ts';
-import { parseNodeKeys, type TlsFileContents, type NodeKeys, readTlsFiles } from './tls-files.ts';
+import { FilePoller, PolledFile } from './polled-files.ts';
+import { type NodeKeys, parseNodeKeys, readTlsFiles, type TlsFileContents } from './tls-files.ts';
 import type { ChainCheck } from './trust-store.ts';
 
 interface LoadedKeys extends NodeKeys {

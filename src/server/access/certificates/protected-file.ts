@@ -4,8 +4,9 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
+
 import { decodePemFile } from '../../../wire/bytes/text-file.ts';
+import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
 
 const OTHERS_WRITE = 0o002;
 const OTHERS_READ = 0o004;

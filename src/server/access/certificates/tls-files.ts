@@ -4,7 +4,8 @@
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import { allowsClientAuth, type TlsKeys, nodeIdFromCertificate } from '../../../transport/index.ts';
+
+import { allowsClientAuth, nodeIdFromCertificate, type TlsKeys } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import { isError } from '../../../wire/thrown.ts';

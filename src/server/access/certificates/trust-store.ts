@@ -5,8 +5,9 @@
 import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
+
 import { normalizeSerial } from '../../../kv/access/credentials.ts';
-import { certificateOf, type CertificateCheckResult } from '../../../transport/index.ts';
+import { type CertificateCheckResult, certificateOf } from '../../../transport/index.ts';
 
 /** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const MAX_CHAIN_LENGTH = 10;

@@ -2,16 +2,16 @@
  * Bootstraps a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
  * Calls `bootstrapped` once, when the genesis record (cluster id and first voters) is durable.
  */
-import type { Millis, Clock } from '../../../base/clock.ts';
+import type { Clock, Millis } from '../../../base/clock.ts';
 import type { PeerLinks } from '../../../transport/index.ts';
 import type {
-  Genesis,
   ClusterInitRejection,
+  Genesis,
   PeerHello,
   PeerMessage,
 } from '../../../wire/messages/peer-protocol.ts';
-import { bootstrapStep, findExistingClusterMember, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
-import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapLocalNode } from './bootstrap.ts';
+import type { BootstrapAction, BootstrapInput, BootstrapLocalNode, BootstrapState } from './bootstrap.ts';
+import { bootstrapStep, disconnectedVoters, findExistingClusterMember, NOT_STARTED } from './bootstrap.ts';
 
 /** Why an attempt of `init` has not bootstrapped a cluster. `isFinal` is false if waiting may help. */
 export interface InitFailureReason {

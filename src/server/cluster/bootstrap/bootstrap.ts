@@ -30,10 +30,10 @@
  */
 import type { ErrorCode } from '../../../wire/errors.ts';
 import type {
-  Genesis,
-  InitialVoter,
   ClusterInitMessage,
   ClusterInitRejection,
+  Genesis,
+  InitialVoter,
   PeerHello,
 } from '../../../wire/messages/peer-protocol.ts';
 

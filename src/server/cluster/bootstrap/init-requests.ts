@@ -3,11 +3,11 @@
  * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
  * process.
  */
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
 
 /** Options of `node.init`. */

@@ -13,7 +13,7 @@ import type { Millis } from '../../../base/clock.ts';
 import type { LogIndex, LogOutline, MemberId, TermRun } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ForkPoint } from '../../../storage/index.ts';
-import type { LogHistoryMessage, PeerMessage, JoinRequest } from '../../../wire/messages/peer-protocol.ts';
+import type { JoinRequest, LogHistoryMessage, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { findForkPoint, isSameTermRun, mustStopAfterFork } from './fork-point.ts';

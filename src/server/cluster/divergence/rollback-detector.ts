@@ -12,12 +12,12 @@
  * Only a leader can detect the loss of writes made after the last report: it remembers what each follower has
  * acknowledged, and sends `logRegression`.
  */
-import type { Millis, Cancel } from '../../../base/clock.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
+import { isOutOfDescriptors, type LogStore, type PeerWriteCounts } from '../../../storage/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
-import { type LogStore, type PeerWriteCounts, isOutOfDescriptors } from '../../../storage/index.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
 
 /**
  * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a

@@ -11,52 +11,52 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../../transport/index.ts';
-import { formatEndpoint, parseEndpoint } from '../../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
-import { incarnationOf, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import type {
   Genesis,
-  PeerMessage,
   JoinRequest,
   NamedAddress,
+  PeerMessage,
 } from '../../../wire/messages/peer-protocol.ts';
+import { formatEndpoint, parseEndpoint } from '../../../wire/names/endpoints.ts';
+import { incarnationOf, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import { findUnclaimedRegistration } from '../../../wire/names/registrations.ts';
 import {
-  INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
+  INITIAL_FEATURE_LEVEL,
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../../wire/versions.ts';
-import { genesisMembership } from './genesis-members.ts';
-import type { NodeDirectory } from '../../runtime/host/node-host.ts';
-import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import {
-  planJoin,
-  describeUnclaimedRegistrations,
-  nodeNamesOf,
-  notAMemberMessage,
-  planFeatureLevelUpgrade,
-  planAddressChange,
-  planZoneUpdate,
-  type MembershipContext,
-} from './membership-plans.ts';
-import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
-import { MovedMembers } from './moved-members.ts';
-import type { MemberChange } from '../../../wire/messages/member-change.ts';
-import { findUnclaimedRegistration } from '../../../wire/names/registrations.ts';
+import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { NodeDirectory } from '../../runtime/host/node-host.ts';
+import { genesisMembership } from './genesis-members.ts';
 import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
-import { memberNumberOf, type MemberNumberInputs } from './member-numbers.ts';
+import { type MemberNumberInputs, memberNumberOf } from './member-numbers.ts';
+import {
+  describeUnclaimedRegistrations,
+  type MembershipContext,
+  nodeNamesOf,
+  notAMemberMessage,
+  planAddressChange,
+  planFeatureLevelUpgrade,
+  planJoin,
+  planZoneUpdate,
+} from './membership-plans.ts';
+import { MovedMembers } from './moved-members.ts';
 import { isAddress } from './peer-address.ts';
 import { checkStandaloneChange, checkStandaloneMembers } from './standalone.ts';
+import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 
 export interface MembershipRuntime extends Pick<ActiveRuntime, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };

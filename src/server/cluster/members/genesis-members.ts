@@ -1,8 +1,8 @@
 /** What follows from a genesis record: the first membership, and which clusters it replaces. */
 import type { MembershipAt } from '../../../raft/contract/membership.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
-import { memberId } from '../../../wire/names/member-id.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
+import { memberId } from '../../../wire/names/member-id.ts';
 
 /** Returns the cluster's initial membership: the voters in the genesis record. It applies until the first change. */
 export function genesisMembership(genesis: Genesis): MembershipAt {

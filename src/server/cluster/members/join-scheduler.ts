@@ -9,23 +9,23 @@
  *                                      (moved-members.ts). Or the member has lost its data: the request then greets it,
  *                                      which tells it that the cluster exists and where to ask
  */
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import type { MembershipAt } from '../../../raft/contract/membership.ts';
-import { JoinRequester } from '../../../transport/index.ts';
 import type {
+  JoinRequesterHandlers,
   PeerEndpoint,
   PeerLinksOptions,
-  JoinRequesterHandlers,
   RejectedPeer,
 } from '../../../transport/index.ts';
+import { JoinRequester } from '../../../transport/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type {
   Genesis,
-  LogHistoryMessage,
   JoinRequest,
+  LogHistoryMessage,
   NamedAddress,
 } from '../../../wire/messages/peer-protocol.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 
 export interface JoinSchedulerOptions {
   readonly clock: Clock;

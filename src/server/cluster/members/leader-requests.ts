@@ -11,6 +11,7 @@
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
 import type { Millis } from '../../../base/clock.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -18,14 +19,13 @@ import { QuorateError } from '../../../wire/errors.ts';
 import { MEMBER_REJECTIONS, type MemberChange } from '../../../wire/messages/member-change.ts';
 import {
   type AdminResult,
-  type PeerMessage,
   type LeaderTask,
   MAX_ROUTE_TEXT_LENGTH,
+  type PeerMessage,
   type RouteCall,
 } from '../../../wire/messages/peer-protocol.ts';
-import { Deferred } from '../../../base/deferred.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';
 
 /** The most requests that may be open on one node, including those that followers have forwarded to it. */

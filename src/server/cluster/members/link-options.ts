@@ -3,11 +3,11 @@ import type { IdentityRecord } from '../../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../../transport/index.ts';
 import { maxPeerFrameBytes } from '../../../wire/defaults.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { DEFAULT_HISTORY } from '../../../wire/node-defaults.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { historyBytesFor } from '../../config/memory-limits.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { type NodeHost, randomUint32 } from '../../runtime/host/node-host.ts';
-import { DEFAULT_HISTORY } from '../../../wire/node-defaults.ts';
 
 const MAX_SHOWN_LENGTH = 200;
 

@@ -1,6 +1,6 @@
 /** Calculates the next membership for a change that a client asks for. Pure functions. */
 import type { Membership, Placement, Registration } from '../../../raft/contract/membership.ts';
-import { invalidArgumentError, type ErrorCode, QuorateError } from '../../../wire/errors.ts';
+import { type ErrorCode, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import type { MemberChange, MemberRejection } from '../../../wire/messages/member-change.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import {

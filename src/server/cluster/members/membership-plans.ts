@@ -4,16 +4,16 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
-import type { MemberId } from '../../../raft/contract/types.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
-import { zoneOf } from '../../../wire/names/zones.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
-import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
-import { isReachable } from './moved-members.ts';
 import { findUnclaimedRegistration, withMemberRegistrations } from '../../../wire/names/registrations.ts';
+import { zoneOf } from '../../../wire/names/zones.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
+import { isReachable } from './moved-members.ts';
+import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 
 export interface JoiningNode extends MemberRecord {
   /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */

@@ -10,9 +10,9 @@
  * So an address gets into the log only after another member has reached the node there.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
+import type { JoinRequest } from '../../../wire/messages/peer-protocol.ts';
 import { parseEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { JoinRequest } from '../../../wire/messages/peer-protocol.ts';
 import { isLoopback } from '../../../wire/names/networks.ts';
 
 interface ReportedAddress {

@@ -6,7 +6,7 @@
  *   a member of a recovered cluster    keeps asking the members of the original clusters. If one runs in another cluster of the same
  *                              origin, both raise an alarm. Neither stops, because each has writes that the other lacks
  */
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
 import type { PeerEndpoint, PeerStatusOutcome } from '../../../transport/index.ts';
 import type { LogTail, NamedAddress, PeerStatus } from '../../../wire/messages/peer-protocol.ts';
@@ -14,7 +14,7 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { Fork } from '../divergence/fork-detector.ts';
-import { type PeerPoll, findLeaderStatus, mayRejoin, splitBrainKindOf } from './peer-statuses.ts';
+import { findLeaderStatus, mayRejoin, type PeerPoll, splitBrainKindOf } from './peer-statuses.ts';
 
 /** The pause between two periodic rounds. */
 const PAUSE_MS: Millis = 2_000;

@@ -3,7 +3,7 @@ import type { Placement, ZoneCount } from '../../../raft/contract/membership.ts'
 import { errorWithHint, invalidArgumentError } from '../../../wire/errors.ts';
 import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
-import { type VoterCandidate, chooseVoters } from './choose-voters.ts';
+import { chooseVoters, type VoterCandidate } from './choose-voters.ts';
 
 /** The parts of a placement with its lists as text: `a=2,b=2,c=1` and `a,b`. A part that is null gets its default. */
 export interface PlacementText {

@@ -11,8 +11,8 @@
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { zoneOf } from '../../../wire/names/zones.ts';
 import { canRemainNonVoter, withMemberRegistrations } from '../../../wire/names/registrations.ts';
+import { zoneOf } from '../../../wire/names/zones.ts';
 
 /** What the leader knows of another member. */
 export interface MemberCondition {

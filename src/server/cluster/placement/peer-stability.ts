@@ -8,8 +8,9 @@
  *
  * Every node counts by itself, and forgets the counts when its Raft core restarts.
  */
-import type { Millis } from '../../../base/clock.ts';
+
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { LeadershipStatus } from '../../../raft/contract/io.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';

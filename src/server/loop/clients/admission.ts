@@ -13,10 +13,10 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
-import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
+import { isRenewal, isRenewalOrSessionOpen, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
-import type { ClientRequest, RequestTable, RequestOrigin } from '../requests/request-table.ts';
+import type { ClientRequest, RequestOrigin, RequestTable } from '../requests/request-table.ts';
 
 /**
  * The maximum size of a small request. Small requests may exceed the memory limit for requests

@@ -15,10 +15,10 @@
  *
  * In both cases, connections without credentials go first. So they cannot make a node disconnect any other client.
  */
-import type { Millis, Cancel } from '../../../base/clock.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /**

@@ -4,17 +4,18 @@
  * stops reading from it, sends it no watch events, and does not serve its reads. So only the results of writes in
  * flight can accumulate. If those results become too large, the client is disconnected.
  */
+
+import type { ApiConnection, ApiResponse, ClientInfo, ProtocolAdapter } from '../../../api/connection.ts';
 import type { Cancel } from '../../../base/clock.ts';
-import type { ProtocolAdapter, ClientInfo, ApiConnection, ApiResponse } from '../../../api/connection.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
+import { responseBytes } from '../../../ops/response-size.ts';
 import { maxClientFrameBytes } from '../../../wire/defaults.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
-import type { ClientMemory, Reservation } from './client-memory.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { ConnectionId, LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import { responseBytes } from '../../../ops/response-size.ts';
+import type { ConnectionId, LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { ClientMemory, Reservation } from './client-memory.ts';
 
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */
 const BUFFERED_BYTES_PAUSE = 1024 * 1024;

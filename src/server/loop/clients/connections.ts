@@ -2,50 +2,52 @@
  * Handles client connections inside the node's event loop: admission, limits and responses. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
+
+import type { ClientUsage } from '../../../admin/activity.ts';
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
+import {
+  requiredPermissionsForQuery,
+  requiredPermissionsForWatch,
+} from '../../../kv/access/required-permissions.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import type { TextRange } from '../../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { TextRange } from '../../../kv/tables/key-text.ts';
+import { responseBytes } from '../../../ops/response-size.ts';
 import type { Term } from '../../../raft/contract/types.ts';
+import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
 import type {
   ClientMessage,
   ReadLevel,
   ReceivedMessage,
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
-import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { nameOfOperation, peekOperationSpec, peekOperationType } from '../../../wire/operations/header.ts';
-import { RequestAuditor } from './request-auditor.ts';
-import {
-  requiredPermissionsForQuery,
-  requiredPermissionsForWatch,
-} from '../../../kv/access/required-permissions.ts';
-import { AdmissionControl } from './admission.ts';
-import { internalErrorFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
-import type { ClientUsage } from '../../../admin/activity.ts';
-import { respondToHello, notMemberRejection } from './handshake.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { MemberDirectory } from './member-directory.ts';
-import type {
-  NodeIdentity,
-  ConnectionId,
-  LoopEvent,
-  LoopDeps,
-  NodeLoopOptions,
-} from '../../runtime/contract/loop-types.ts';
-import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
+import { isRenewal, maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import {
   DENIAL_DETAILS,
   describeDenial,
   type RequestRejection,
 } from '../../access/authorization/rejections.ts';
 import { checkQuery, checkWriteRequest } from '../../access/authorization/request-checks.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type {
+  ConnectionId,
+  LoopDeps,
+  LoopEvent,
+  NodeIdentity,
+  NodeLoopOptions,
+} from '../../runtime/contract/loop-types.ts';
+import type { LoopObserver } from '../../runtime/host/node-host.ts';
+import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
+import type { Micros } from '../../scheduling/lane.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import { checkImportForQuery } from '../reads/import-check.ts';
 import type { ReadPath } from '../reads/read-path.ts';
-import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
+import { internalErrorFailure, type RequestFailure, toFailedMessage } from '../requests/client-failure.ts';
 import type {
   ClientRequest,
   ReadMessage,
@@ -54,14 +56,13 @@ import type {
   WriteMessage,
   WriteRequest,
 } from '../requests/request-table.ts';
-import type { NodeLimits } from '../../config/settings.ts';
-import type { Micros } from '../../scheduling/lane.ts';
+import { RequestTable, toReadRequest, toWriteRequest } from '../requests/request-table.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
-import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
-import { isRenewal, maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
-import { responseBytes } from '../../../ops/response-size.ts';
-import type { LoopObserver } from '../../runtime/host/node-host.ts';
+import { AdmissionControl } from './admission.ts';
+import { notMemberRejection, respondToHello } from './handshake.ts';
+import type { MemberDirectory } from './member-directory.ts';
+import { RequestAuditor } from './request-auditor.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;

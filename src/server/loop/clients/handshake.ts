@@ -1,12 +1,13 @@
 /** Builds the node's response to `hello`, the first message of a client connection. */
-import type { ClientMessage, ServerMessage } from '../../../wire/messages/client-protocol.ts';
+
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
+import type { ClientMessage, ServerMessage } from '../../../wire/messages/client-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { CLIENT_PROTOCOL, negotiateVersion } from '../../../wire/versions.ts';
-import type { MemberDirectory } from './member-directory.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import type { NodeIdentity } from '../../runtime/contract/loop-types.ts';
+import type { MemberDirectory } from './member-directory.ts';
 
 type Hello = Extract<ClientMessage, { type: 'hello' }>;
 type Welcome = Omit<Extract<ServerMessage, { type: 'welcome' }>, 'revision'>;

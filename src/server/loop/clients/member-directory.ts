@@ -1,7 +1,7 @@
 import type { EffectiveMembership } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import type { Topology } from '../../../wire/messages/client-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';

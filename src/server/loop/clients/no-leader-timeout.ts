@@ -1,9 +1,9 @@
 import type { Millis } from '../../../base/clock.ts';
-import type { ClientConnections } from './connections.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { WritePath } from '../writes/write-path.ts';
-import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ClientConnections } from './connections.ts';
 
 /** While there is no leader, how often to look for requests that have begun to wait for one since the last look. */
 const RECHECK_MS = 50;

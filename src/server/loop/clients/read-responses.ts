@@ -5,9 +5,9 @@ import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { ClientConnections } from './connections.ts';
 import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
+import type { ClientConnections } from './connections.ts';
 
 /** The result of a read that has already failed. The client never gets it, because a request gets one response. */
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };

@@ -4,30 +4,30 @@
  * skipped by their operation kind, without being decoded. The writes of the console are always recorded.
  */
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
-import { isSameOwner } from '../../../kv/contract/principal.ts';
-import { toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
-import type {
-  AnyQuery,
-  KeyRange,
-  Operation,
-  OperationResponse,
-} from '../../../kv/contract/operation-and-query-types.ts';
-import type { StateMachine } from '../../../kv/state-machine.ts';
-import { OPS } from '../../../ops/index.ts';
-import { EVENT_LOG_KINDS } from '../../../ops/event-log.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
-import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
-import { errorFromFailure } from '../../../wire/failure-to-error.ts';
-import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
-import { prefixRange } from '../../../wire/keys/ranges.ts';
-import { CONSOLE_CLIENT_NAME } from '../../../wire/versions.ts';
 import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import {
   type AccessPermission,
   requiredPermissions,
   requiredPermissionsForQuery,
 } from '../../../kv/access/required-permissions.ts';
+import type {
+  AnyQuery,
+  KeyRange,
+  Operation,
+  OperationResponse,
+} from '../../../kv/contract/operation-and-query-types.ts';
+import { isSameOwner } from '../../../kv/contract/principal.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import { type TextRange, toLatin1Range } from '../../../kv/tables/key-text.ts';
+import { EVENT_LOG_KINDS } from '../../../ops/event-log.ts';
+import { OPS } from '../../../ops/index.ts';
+import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
+import { errorFromFailure } from '../../../wire/failure-to-error.ts';
+import { prefixRange } from '../../../wire/keys/ranges.ts';
+import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
+import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
+import { CONSOLE_CLIENT_NAME } from '../../../wire/versions.ts';
 import { describeChanges } from '../../access/authorization/change-descriptions.ts';
 import { formatKeyRange } from '../../config/key-patterns.ts';
 import type { AuditRecord, LoopAudit } from '../../runtime/host/audit.ts';

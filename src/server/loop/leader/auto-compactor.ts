@@ -8,10 +8,10 @@
  *   after many bytes, if leader  ─►  the same, because large values can fill a disk within seconds
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { ChangePosition } from '../../../kv/records/change-log.ts';
-import { autoCompactionRevision } from '../../../kv/history/compaction.ts';
-import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
+import type { HistoryRetention } from '../../../kv/history/compaction.ts';
+import { autoCompactionRevision } from '../../../kv/history/compaction.ts';
+import type { ChangePosition } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';

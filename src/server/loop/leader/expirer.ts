@@ -17,9 +17,9 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
-import type { ClusterClock } from './cluster-clock.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ClusterClock } from './cluster-clock.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**

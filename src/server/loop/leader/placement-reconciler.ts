@@ -5,14 +5,14 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
-import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
-import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { TransferRequests } from './transfer-requests.ts';
 
 /**

@@ -5,14 +5,14 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
+import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
-import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 
 /**

@@ -14,8 +14,8 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
-import type { ReadRequest } from '../requests/request-table.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
 
 /** How often a node that measures the age of its state asks for a proof. */
 const MEASURE_INTERVAL_MS: Millis = 250;

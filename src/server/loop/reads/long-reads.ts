@@ -10,11 +10,11 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
-import { ReadQueues } from './read-queues.ts';
-import type { ReadRequest } from '../requests/request-table.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
-import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
+import { ReadQueues } from './read-queues.ts';
 
 /**
  * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is

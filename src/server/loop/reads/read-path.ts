@@ -13,19 +13,19 @@
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import { SequenceMap } from '../../../base/sequence-map.ts';
-import type { Raft } from '../../../raft/raft.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, RequestRef } from '../../../raft/contract/types.ts';
+import type { Raft } from '../../../raft/raft.ts';
 import { readLevelName } from '../../../wire/messages/read-level.ts';
-import type { ResponseThrottle } from './response-throttle.ts';
-import { BoundedReads } from './bounded-reads.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { LongReads } from './long-reads.ts';
 import type { LoopDeps, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
-import type { ReadRequest } from '../requests/request-table.ts';
-import { type ReadResponses, type ReadableStateMachine, StateReads } from './state-reads.ts';
-import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
+import { BoundedReads } from './bounded-reads.ts';
+import type { LongReads } from './long-reads.ts';
+import type { ResponseThrottle } from './response-throttle.ts';
+import { type ReadableStateMachine, type ReadResponses, StateReads } from './state-reads.ts';
 
 const UNKNOWN_AGE = -1;
 

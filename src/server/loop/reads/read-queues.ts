@@ -1,8 +1,8 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
-import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
-import { RequestQueue } from '../requests/request-queue.ts';
 import type { Lane, LaneTask } from '../../scheduling/lane.ts';
+import { RequestQueue } from '../requests/request-queue.ts';
+import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 
 interface ConnectionReads extends LaneTask {
   readonly requests: RequestQueue<ReadRequest>;

@@ -13,9 +13,9 @@
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
-import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import type { Lane, Micros } from '../../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../../scheduling/scheduler.ts';
+import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import { ReadQueues } from './read-queues.ts';
 
 /**

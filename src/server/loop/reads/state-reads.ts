@@ -4,15 +4,15 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
-import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
-import { ResponseThrottle } from './response-throttle.ts';
-import { LongReads } from './long-reads.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
-import type { ReadRequest } from '../requests/request-table.ts';
-import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../../scheduling/lane.ts';
+import { RequestQueue } from '../requests/request-queue.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
+import { LongReads } from './long-reads.ts';
+import { ResponseThrottle } from './response-throttle.ts';
 
 export type ReadableStateMachine = Pick<
   StateMachine,

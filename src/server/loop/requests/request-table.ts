@@ -5,8 +5,9 @@
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
+import { IdleMapLimiter } from '../../../base/idle-map-limiter.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import { sumBy } from '../../../base/sum.ts';
-import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type {
   AnyQuery,
   Bytes,
@@ -14,18 +15,17 @@ import type {
   KeyRange,
   ReadStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { IdleMapLimiter } from '../../../base/idle-map-limiter.ts';
-import { SequenceMap } from '../../../base/sequence-map.ts';
+import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
+import { isMetadata, variableBytesOf } from '../../../ops/queries.ts';
 import type {
   ClientMessage,
   ReceivedWrite,
-  RequestId,
   RequestedReadLevel,
+  RequestId,
 } from '../../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
-import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
-import { isMetadata, variableBytesOf } from '../../../ops/queries.ts';
+import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /** The principal of a request, and the connection on which its response is sent. */
 export interface RequestOrigin {

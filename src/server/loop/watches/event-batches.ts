@@ -1,11 +1,11 @@
 /** Turns the changes of one revision into watch events. They are built once, whatever the number of watches. */
 import type { ApiResponse } from '../../../api/connection.ts';
-import type { KeyChange, ChangePosition } from '../../../kv/records/change-log.ts';
-import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
+import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
 import { withRemainingMs } from '../../../ops/expiry.ts';
-import { encodeWatchEvents } from '../../../wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
+import { encodeWatchEvents } from '../../../wire/messages/watch-events.ts';
 import type { ServerWatch } from './watch-types.ts';
 
 /** The estimated encoded size of a watch event without its keys and values. */

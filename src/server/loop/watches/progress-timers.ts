@@ -10,8 +10,8 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import { IdMap } from '../../../base/id-map.ts';
-import type { ServerWatch } from './watch-types.ts';
 import { NEVER, type Timer } from '../../scheduling/timer-queue.ts';
+import type { ServerWatch } from './watch-types.ts';
 
 /** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;

@@ -10,8 +10,8 @@
  */
 import type { ChangeLog, ChangePosition } from '../../../kv/records/change-log.ts';
 import type { Micros } from '../../scheduling/lane.ts';
+import { CHANGE_COST_US, MAX_SCANNED_PER_CHUNK, MAX_SYNCED_CHANGES, RANGE_CHECK_COST_US } from './costs.ts';
 import { groupByRevision, type RevisionChanges } from './event-batches.ts';
-import { CHANGE_COST_US, MAX_SYNCED_CHANGES, RANGE_CHECK_COST_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
 
 export class UnsentChanges {
   readonly #changes: ChangeLog;

@@ -1,14 +1,15 @@
-import type { KeyChange, ChangeLog, ChangePosition } from '../../../kv/records/change-log.ts';
 import { createHash } from 'node:crypto';
-import { MAX_HASHED_LENGTH, inRange, toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
+
 import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
+import type { ChangeLog, ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
+import { inRange, MAX_HASHED_LENGTH, type TextRange, toLatin1Range } from '../../../kv/tables/key-text.ts';
 import type { WatchFilter } from '../../../wire/messages/client-protocol.ts';
-import { groupByRevision } from './event-batches.ts';
-import type { RevisionChanges } from './event-batches.ts';
 import type { Micros } from '../../scheduling/lane.ts';
-import { CHANGE_COST_US, MAX_WATCHES_PER_STEP, RANGE_CHECK_COST_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
+import { CHANGE_COST_US, MAX_SCANNED_PER_CHUNK, MAX_WATCHES_PER_STEP, RANGE_CHECK_COST_US } from './costs.ts';
+import type { RevisionChanges } from './event-batches.ts';
+import { groupByRevision } from './event-batches.ts';
 import { RangeIndex } from './range-index.ts';
-import type { WatchGroup, ServerWatch } from './watch-types.ts';
+import type { ServerWatch, WatchGroup } from './watch-types.ts';
 
 /**
  * The set of watch groups. A group is a key range with watch options. Watches with equal ranges and options share a

@@ -3,12 +3,12 @@
  * keys of a watched range may be long.
  */
 import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
-import type { RequestOrigin } from '../requests/request-table.ts';
+import type { RequestRejection } from '../../access/authorization/rejections.ts';
 import { maxWatchBytes } from '../../config/memory-limits.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { RequestRejection } from '../../access/authorization/rejections.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
+import type { RequestOrigin } from '../requests/request-table.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;

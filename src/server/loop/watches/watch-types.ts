@@ -1,8 +1,8 @@
 import type { Millis } from '../../../base/clock.ts';
+import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ChangePosition } from '../../../kv/records/change-log.ts';
 import type { TextRange } from '../../../kv/tables/key-text.ts';
-import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RequestId, WatchFilter } from '../../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 

@@ -10,30 +10,30 @@
  * watch. A watch fails when its position is compacted out of history.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { KeyChange, ChangePosition } from '../../../kv/records/change-log.ts';
-import { toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
+import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { RequestId } from '../../../wire/messages/client-protocol.ts';
+import { type TextRange, toLatin1Range } from '../../../kv/tables/key-text.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
-import { toFailedMessage } from '../requests/client-failure.ts';
-import type { ConnectionId, LoopDeps } from '../../runtime/contract/loop-types.ts';
-import type { RequestOrigin } from '../requests/request-table.ts';
-import type { NodeLimits } from '../../config/settings.ts';
+import type { RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
-import type { Micros, LaneTask } from '../../scheduling/lane.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { ConnectionId, LoopDeps } from '../../runtime/contract/loop-types.ts';
+import type { LaneTask, Micros } from '../../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../../scheduling/scheduler.ts';
-import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache } from './event-batches.ts';
+import type { TimerQueue } from '../../scheduling/timer-queue.ts';
+import { toFailedMessage } from '../requests/client-failure.ts';
+import type { RequestOrigin } from '../requests/request-table.ts';
 import * as costs from './costs.ts';
-import { isSingleKey } from './range-index.ts';
-import { compactedRejection, checkImport, checkNewWatch, type OpenWatchRequest } from './rejections.ts';
-import { readHistoryChunk, WatchGroups } from './watch-groups.ts';
+import { type EventBatch, EventBatchCache, type RevisionChanges, toWatchMessage } from './event-batches.ts';
 import { ProgressTimers } from './progress-timers.ts';
+import { isSingleKey } from './range-index.ts';
+import { checkImport, checkNewWatch, compactedRejection, type OpenWatchRequest } from './rejections.ts';
 import { UnsentChanges } from './unsent-changes.ts';
-import type { ServerWatch } from './watch-types.ts';
+import { readHistoryChunk, WatchGroups } from './watch-groups.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ServerWatch } from './watch-types.ts';
 
 /** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
 interface WatchRecipients {

@@ -8,11 +8,12 @@
  * - A later leader has only reported a position for another write: nothing is decided. That leader may fail before it
  *   commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and figure 8).
  */
-import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+
 import { SequenceMap } from '../../../base/sequence-map.ts';
-import type { LogIndex, MemberId, LogPosition, Term } from '../../../raft/contract/types.ts';
-import type { WriteRequest } from '../requests/request-table.ts';
+import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+import type { LogIndex, LogPosition, MemberId, Term } from '../../../raft/contract/types.ts';
 import { MIN_SWEEP_LENGTH } from '../requests/request-queue.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
 
 /** The writes that wait for one log entry, by their ordinal within that entry. */
 type WritesByOrdinal = Map<number, WriteRequest>;

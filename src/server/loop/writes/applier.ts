@@ -1,12 +1,12 @@
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
-import type { Entry } from '../../../raft/contract/entry.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import type { LogPosition } from '../../../raft/contract/types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { Entry } from '../../../raft/contract/entry.ts';
+import type { LogPosition } from '../../../raft/contract/types.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
-import type { LoopObserver } from '../../runtime/host/node-host.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import type { LoopObserver } from '../../runtime/host/node-host.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { AppendedWrites } from './appended-writes.ts';
 

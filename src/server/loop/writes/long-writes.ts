@@ -8,11 +8,11 @@
  */
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys.ts';
 import { isWrite } from '../../../ops/index.ts';
+import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
+import { type EncodedRequest, maxEncodedRequestBytes, NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { NO_SIZE_LIMITS, type EncodedRequest, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
 import {
   FLAG_RANGE,
   isBlindPut,

@@ -1,7 +1,7 @@
 /** The types for a write that the leader is about to append to the log, and for the origin that awaits its result. */
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
-import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
+import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 
 export interface Proposal {

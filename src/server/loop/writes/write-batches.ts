@@ -4,20 +4,20 @@
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
-import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';
+import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { encodeEnvelope, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
-import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
-import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
-import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
-import { estimateRequestKeyCount, proposalCostBytes, mayAffectManyKeys } from './long-writes.ts';
+import { estimateRequestKeyCount, mayAffectManyKeys, proposalCostBytes } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 
 /**

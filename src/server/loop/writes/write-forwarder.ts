@@ -2,17 +2,18 @@
  * Forwards writes of this node's clients to the leader, in batches. The leader responds to a batch when all of its writes
  * are in the log. The bytes of pending batches are limited, because heartbeats and votes use the same connection.
  */
-import { quotaWeightOf } from '../../../kv/contract/principal.ts';
+
 import { SequenceMap } from '../../../base/sequence-map.ts';
+import { quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
-import { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import {
+  forwardedBytes,
   groupIntoForwardBatches,
   queuePrincipalOf,
-  forwardedBytes,
   type WritePathOptions,
 } from './write-batches.ts';
 

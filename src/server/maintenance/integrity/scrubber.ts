@@ -11,12 +11,13 @@
  * corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
  * and rejoins the cluster with an empty data directory (runtime-lifecycle.ts).
  */
-import type { Millis, Cancel } from '../../../base/clock.ts';
+
+import type { NodeStatus } from '../../../admin/status.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
-import type { NodeStatus } from '../../../admin/status.ts';
 
 export const SCRUB_SCHEDULE: ScrubSchedule = {
   /** How fast the scrubber (a background check for corrupt data) reads. Even a slow disk is 25 times as fast. */

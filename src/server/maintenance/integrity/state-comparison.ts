@@ -10,9 +10,9 @@
  * A node without a vote compares its state with the voters' too, but counts toward no majority.
  */
 import { STATE_DIGEST_FORMAT } from '../../../kv/index.ts';
-import type { LogIndex, MemberId, LogPosition } from '../../../raft/contract/types.ts';
-import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { LogIndex, LogPosition, MemberId } from '../../../raft/contract/types.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /**
  * The number of recent state digests that are kept for each voter. A node computes about one digest a second, so the

@@ -10,14 +10,15 @@
  * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So the node
  * continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
  */
-import type { Millis, Cancel } from '../../../base/clock.ts';
+
+import type { NodeStatus } from '../../../admin/status.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
-import { StateComparison, type ComparisonOptions } from './state-comparison.ts';
-import type { NodeStatus } from '../../../admin/status.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import { type ComparisonOptions, StateComparison } from './state-comparison.ts';
 
 /**
  * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot

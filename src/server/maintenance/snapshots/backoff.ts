@@ -1,6 +1,7 @@
 /** Decides when to repeat a failed operation. The pause doubles with each failure in a row. */
-import type { Millis } from '../../../base/clock.ts';
+
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
 const MIN_PAUSE_MS = 5_000;

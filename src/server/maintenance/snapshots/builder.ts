@@ -10,9 +10,9 @@
  * A failed snapshot loses nothing, because the log is kept. So the node runs on, reports the failure, and tries again
  * after increasing pauses.
  */
-import type { Millis, Cancel } from '../../../base/clock.ts';
-import type { StateCapture, StateMachine } from '../../../kv/index.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { StateCapture, StateMachine } from '../../../kv/index.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition, Term, TermRun } from '../../../raft/contract/types.ts';
@@ -20,10 +20,10 @@ import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../../s
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import { BatchingWriter } from './batching-writer.ts';
 import { encodeChunks } from './chunks.ts';

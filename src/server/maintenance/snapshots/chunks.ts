@@ -1,7 +1,8 @@
 /** Converts a state into the chunks of a snapshot, and back. A row may be divided between two chunks. */
-import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
-import { type StateMachine, StateRestorer, type StateRow } from '../../../kv/index.ts';
+
 import type { StateLimits } from '../../../kv/cost/limits.ts';
+import { type StateMachine, StateRestorer, type StateRow } from '../../../kv/index.ts';
+import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { StateRowReader } from '../../../wire/snapshots/state-codec.ts';

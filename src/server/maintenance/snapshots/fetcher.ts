@@ -13,10 +13,10 @@ import type { StateMachine } from '../../../kv/index.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
 import {
-  type IncomingSnapshot,
   haveSameLastIndex,
-  snapshotLastIndex,
+  type IncomingSnapshot,
   type SnapshotStore,
+  snapshotLastIndex,
 } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';

@@ -13,7 +13,7 @@ import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import type { StateOptions } from './chunks.ts';
-import { type RestoredState, decodeSnapshot } from './restore.ts';
+import { decodeSnapshot, type RestoredState } from './restore.ts';
 
 export interface InstallerOptions {
   readonly store: SnapshotStore;

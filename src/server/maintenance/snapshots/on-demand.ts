@@ -3,13 +3,14 @@
  * snapshot in progress ends before that entry, the request waits for the next snapshot. A snapshot stays on disk until
  * all its clients have released it.
  */
+
+import { Deferred } from '../../../base/deferred.ts';
 import { sleep } from '../../../base/wait.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 

@@ -2,18 +2,19 @@
  * Loads the state with which a node starts: the newest complete snapshot, or an empty state if the log begins at the
  * first entry.
  */
-import { createStateMachine } from '../../../kv/index.ts';
+
 import type { StateMachine } from '../../../kv/index.ts';
+import { createStateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import { FILE_READ_AHEAD_COUNT, readAhead, type SnapshotStore } from '../../../storage/index.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { NodeHost } from '../../runtime/host/node-host.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import { SnapshotDecoder } from './chunks.ts';
+import type { NodeHost } from '../../runtime/host/node-host.ts';
 import type { StateOptions } from './chunks.ts';
+import { SnapshotDecoder } from './chunks.ts';
 
 export interface RestoredState {
   readonly machine: StateMachine;

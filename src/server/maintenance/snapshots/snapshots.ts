@@ -4,14 +4,14 @@ import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
+import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
+import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { ArchiverPins, maxPinnedLogBytes } from './log-pins.ts';
-import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
+import { OnDemandSnapshots, type PinnedSnapshot } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SHRINK_CHECK_INTERVAL_MS } from './shrink-detector.ts';
 import { SnapshotSource, type SourceOptions } from './source.ts';
-import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** How often snapshots are reviewed while one is wanted, made or fetched, or while disk space is low. */
 const ACTIVE_REVIEW_MS = 50;

@@ -9,10 +9,10 @@ import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import { maxPinnedLogBytes } from './log-pins.ts';
-import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts.ts';
+import { chunkIndexOf, countParts, MAX_PARTS, slicePart } from './transfer-parts.ts';
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const MAX_WAITING = 2 * MAX_PARTS;

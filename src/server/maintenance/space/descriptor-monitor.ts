@@ -3,9 +3,9 @@
  * files and links. The limit is read once a second, because `prlimit` can change it while the node runs.
  */
 import type { Cancel } from '../../../base/clock.ts';
-import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { PortLimits } from '../../runtime/host/listening.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
+import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import { POLL_INTERVAL_MS } from './disk-monitor.ts';
 
 /**

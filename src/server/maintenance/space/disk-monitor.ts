@@ -10,12 +10,12 @@
  */
 import type { Cancel } from '../../../base/clock.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
-import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
-import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { NodeSettings } from '../../config/settings.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import { DiskForecast } from './disk-forecast.ts';
-import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';
+import { isDiskLow, isNearlyFull, minFreeBytesToStart } from './disk-thresholds.ts';
 import type { PressureTracker } from './pressure-tracker.ts';
 
 export const POLL_INTERVAL_MS = 1_000;

@@ -3,9 +3,10 @@
  * survived the last full garbage collection. The caller can request a full collection, which V8 runs incrementally.
  */
 import { totalmem } from 'node:os';
-import { PerformanceObserver, constants } from 'node:perf_hooks';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import type { HeapMeter, FullGcStats } from '../../runtime/host/node-host.ts';
+
+import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
 
 /**
  * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not sufficient,

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+
 import { isOutOfDescriptors } from '../../../storage/index.ts';
 
 /**

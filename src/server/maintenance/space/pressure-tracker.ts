@@ -10,25 +10,25 @@
  * delete could be committed.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
 import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
 import { parseQueueKey } from '../../../ops/queue-records.ts';
 import { touchedKeysOf } from '../../../ops/touched-keys.ts';
-import { membersOf, highestQuorumValue, votersOf } from '../../../raft/members/quorum.ts';
-import type { Raft } from '../../../raft/raft.ts';
 import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
+import { highestQuorumValue, membersOf, votersOf } from '../../../raft/members/quorum.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { EncodedRequest } from '../../../wire/log/envelope.ts';
+import { STORAGE_RESOURCE_KINDS, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
   decodeOperationWithAck,
   prependSessionAck,
 } from '../../../wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
-import type { EncodedRequest } from '../../../wire/log/envelope.ts';
-import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { STORAGE_RESOURCE_KINDS, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import type { NodeLimits } from '../../config/settings.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
-import type { NodeLimits } from '../../config/settings.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**

@@ -5,16 +5,17 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+
 import type { ClusterActions } from '../../../etcd/index.ts';
 import { isPasswordHash } from '../../../kv/access/change-codec.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
+import { changeAccess } from '../../admin/access.ts';
+import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import { callRoute, createInternalRequest } from '../../admin/call-route.ts';
 import { changeMember } from '../../admin/members.ts';
 import type { AdminCaller, NodeAdmin } from '../../admin/node-admin.ts';
 import { newMemberNumber } from '../../cluster/members/member-numbers.ts';
-import { changeAccess } from '../../admin/access.ts';
-import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 
 const NEEDS_ALL_PERMISSIONS: AccessPermission = { permission: 'all' };
 

@@ -1,8 +1,9 @@
 /** Describes the members as etcd's clients know them. */
+
+import type { NodeStatus } from '../../../admin/status.ts';
 import type { EtcdMember } from '../../../etcd/index.ts';
 import { hasAddress } from '../../../wire/names/registrations.ts';
-import { memberNumberOf, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
-import type { NodeStatus } from '../../../admin/status.ts';
+import { type MemberNumberInputs, memberNumberOf } from '../../cluster/members/member-numbers.ts';
 
 type Members = Pick<NodeStatus, 'clusterId' | 'members' | 'invited' | 'registrations'>;
 

@@ -1,34 +1,35 @@
 /** Serves etcd clients. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+
+import type { NodeStatus } from '../../../admin/status.ts';
 import type { OpenConnection } from '../../../api/connection.ts';
-import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } from '../../../etcd/index.ts';
 import type {
-  IdentifyCaller,
-  EtcdCluster,
-  EtcdAdapterDeps,
-  OpenMemoryAccount,
   CallerIdentity,
+  EtcdAdapterDeps,
+  EtcdCluster,
+  IdentifyCaller,
   LeaderState,
+  OpenMemoryAccount,
   PasswordAuthContext,
 } from '../../../etcd/index.ts';
+import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } from '../../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../../kv/contract/principal.ts';
 import type { Authenticator } from '../../access/authentication/authenticator.ts';
 import type { NodeAdmin } from '../../admin/node-admin.ts';
-import type { ClientMemory } from '../../loop/clients/client-memory.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
-import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
-import type { IoLane } from '../../scheduling/io-lane.ts';
-import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
-import type { NodeStatus } from '../../../admin/status.ts';
-import { quotaBytes } from '../../status/etcd-metrics.ts';
-import { notReadyReason, ignoreApplyBacklog } from '../../status/readiness.ts';
-import { createClusterActions } from './etcd-actions.ts';
-import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
-import { WaitingConnections } from './waiting-connections.ts';
-import { etcdMemberId, etcdMembers } from './etcd-members.ts';
 import { hashToUint64, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
+import type { ClientMemory } from '../../loop/clients/client-memory.ts';
+import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
+import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
+import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
+import type { IoLane } from '../../scheduling/io-lane.ts';
+import { quotaBytes } from '../../status/etcd-metrics.ts';
+import { ignoreApplyBacklog, notReadyReason } from '../../status/readiness.ts';
+import { createClusterActions } from './etcd-actions.ts';
+import { etcdMemberId, etcdMembers } from './etcd-members.ts';
+import { WaitingConnections } from './waiting-connections.ts';
 
 export interface EtcdPortDeps {
   /** The name of this node. */

@@ -4,6 +4,7 @@
  * the client would wait for up to two minutes before it tried this node again.
  */
 import type { Socket } from 'node:net';
+
 import type { Cancel, Clock } from '../../../base/clock.ts';
 
 /** A connection is closed after this time, so that a client that waits for this node alone tries another. */

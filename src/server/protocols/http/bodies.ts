@@ -4,7 +4,8 @@
  * piece was flushed. The pieces run in the scheduler's lane `io`, so that other requests and heartbeats are handled in
  * between. Large request bodies are read piece by piece in the same lane.
  */
-import type { ServerResponse, IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
 import type { Principal } from '../../../kv/contract/principal.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ClientMemory, Reservation } from '../../loop/clients/client-memory.ts';

@@ -1,6 +1,7 @@
 /** Serves the console (src/console) from files of this package. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+
 import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
 import { sendResponse } from './responses.ts';
 

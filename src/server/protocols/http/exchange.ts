@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+
 import type { AdminCaller, NodeAdmin } from '../../admin/node-admin.ts';
 import type { HttpBodies } from './bodies.ts';
 import type { HttpTarget } from './request-target.ts';

@@ -1,8 +1,8 @@
 /** Translates the parameters of `/v1/kv` into the fields of operations and queries. */
 import type { ParamsOf } from '../../../admin/routes.ts';
 import type { RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
-import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../../wire/operations/revision-bounds.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
+import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../../wire/operations/revision-bounds.ts';
 
 export type RevisionBounds = Pick<ParamsOf<'scan'>, RevisionFilterFieldName>;
 

@@ -1,5 +1,7 @@
 /** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
 import type { IncomingMessage } from 'node:http';
+
+import { parseQuery } from '../../../admin/params.ts';
 import { type ParamsOf, ROUTES } from '../../../admin/routes.ts';
 import type { KvClient, LocalReadResponse } from '../../../api/local-client.ts';
 import type {
@@ -14,22 +16,21 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../ops/queries.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { keyConditions } from '../../../wire/operations/key-conditions.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { parseReadLevel } from '../../../wire/messages/read-level.ts';
+import { keyConditions } from '../../../wire/operations/key-conditions.ts';
+import { type ResponseBody, readBody } from './bodies.ts';
 import type { HttpExchange } from './exchange.ts';
-import { sendBody, sendError } from './responses.ts';
 import {
-  revisionFilterFromParams,
   leaseFromParams,
-  ttlFromParams,
   parsePutTtl,
   type RevisionBounds,
+  revisionFilterFromParams,
+  ttlFromParams,
 } from './key-options.ts';
-import { parseQuery } from '../../../admin/params.ts';
 import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
 import { type HttpTarget, percentDecode } from './request-target.ts';
-import { type ResponseBody, readBody } from './bodies.ts';
+import { sendBody, sendError } from './responses.ts';
 
 const JSON_TYPE = 'application/json';
 /** The special revision number with which a query reads the current state instead of a past revision. */

@@ -1,13 +1,14 @@
 /** The health checks. `/livez`, `/readyz` and `/health` have the checks, parameters and responses of etcd 3.5. */
 import type { ServerResponse } from 'node:http';
+
+import { parseQuery } from '../../../admin/params.ts';
 import { ROUTES } from '../../../admin/routes.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { probeFailure } from '../../status/phases.ts';
 import { READY_CHECKS, type ReadyCheck, readyCheckFailure } from '../../status/readiness.ts';
 import type { HttpExchange } from './exchange.ts';
-import { parseQuery } from '../../../admin/params.ts';
 import type { HttpTarget } from './request-target.ts';
-import { sendResponse, sendJson } from './responses.ts';
+import { sendJson, sendResponse } from './responses.ts';
 
 type CheckResult = readonly [name: ReadyCheck, failure: string | null];
 

@@ -1,5 +1,6 @@
 /** Converts records to JSON in pieces, because escaping can turn a value of 1 MiB into 6 MiB of JSON. */
 import { isUtf8 } from 'node:buffer';
+
 import type { Bytes, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ResponseBody } from './bodies.ts';
 

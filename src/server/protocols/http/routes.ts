@@ -3,27 +3,23 @@
  * checked the login and the headers `Origin` and `Host`.
  */
 import type { ServerResponse } from 'node:http';
+
 import { PROBE_ROUTES } from '../../../admin/probe-routes.ts';
-import { routeGroupOf, ROUTE_GROUPS } from '../../../admin/route.ts';
+import { ROUTE_GROUPS, routeGroupOf } from '../../../admin/route.ts';
 import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../../admin/routes.ts';
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { isError } from '../../../wire/thrown.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { anonymousIdentity } from '../../access/authentication/authenticator.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
 import type { AdminRequest } from '../../admin/handler.ts';
-import { readBody } from './bodies.ts';
-import type { HttpExchange } from './exchange.ts';
-import { sendAccess } from './serve-access.ts';
-import { serveBackup } from './serve-backup.ts';
-import { serveLog } from './serve-log.ts';
-import { isConsoleRequest, serveConsole, CONSOLE_PATHS } from './console-files.ts';
-import { sendResponse, sendError, sendJson, sendPreflightResponse, sendNotAllowed } from './responses.ts';
-import { serveKey } from './kv.ts';
-import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../../runtime/metrics/exposition.ts';
+import { readBody } from './bodies.ts';
+import { CONSOLE_PATHS, isConsoleRequest, serveConsole } from './console-files.ts';
+import type { HttpExchange } from './exchange.ts';
+import { serveKey } from './kv.ts';
 import {
   CHECK_PATHS,
   serveHealth,
@@ -32,6 +28,11 @@ import {
   serveReadinessProbe,
   serveStartupProbe,
 } from './probes.ts';
+import { HttpTarget } from './request-target.ts';
+import { sendError, sendJson, sendNotAllowed, sendPreflightResponse, sendResponse } from './responses.ts';
+import { sendAccess } from './serve-access.ts';
+import { serveBackup } from './serve-backup.ts';
+import { serveLog } from './serve-log.ts';
 
 const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => void | Promise<void>>> = {
   live: serveLivenessProbe,

@@ -1,9 +1,10 @@
 /** `GET /v1/access`: sends the access rules in pieces, because they may have thousands of users. */
-import { ROUTES } from '../../../admin/routes.ts';
-import { paginateRules } from '../../../kv/access/difference.ts';
-import type { AccessState } from '../../../kv/access/access-state.ts';
-import type { HttpExchange } from './exchange.ts';
+
 import { parseQuery } from '../../../admin/params.ts';
+import { ROUTES } from '../../../admin/routes.ts';
+import type { AccessState } from '../../../kv/access/access-state.ts';
+import { paginateRules } from '../../../kv/access/difference.ts';
+import type { HttpExchange } from './exchange.ts';
 import { sendBody } from './responses.ts';
 
 export async function sendAccess({ response, url, admin, caller, bodies }: HttpExchange): Promise<void> {

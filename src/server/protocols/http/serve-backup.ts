@@ -5,11 +5,12 @@
  */
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+
+import { parseQuery } from '../../../admin/params.ts';
 import { ROUTES } from '../../../admin/routes.ts';
 import { WANTS_PROGRESS } from '../../../wire/versions.ts';
 import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import type { HttpExchange } from './exchange.ts';
-import { parseQuery } from '../../../admin/params.ts';
 
 /**
  * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this interval, to show

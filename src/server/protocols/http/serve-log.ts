@@ -3,6 +3,8 @@
  * first confirms with the leader that it has every acknowledged write. So an empty page proves that nothing was
  * written, and a node that is partitioned fails instead of sending stale data.
  */
+
+import { parseQuery } from '../../../admin/params.ts';
 import { ROUTES } from '../../../admin/routes.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
@@ -12,12 +14,11 @@ import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
 import type { CommittedEntries, NodeAdmin } from '../../admin/node-admin.ts';
 import {
   encodeLogPage,
-  pageEndPosition,
   isSamePosition,
   type LogPage,
+  pageEndPosition,
 } from '../../restore/archive/log-page.ts';
 import type { HttpExchange } from './exchange.ts';
-import { parseQuery } from '../../../admin/params.ts';
 import { sendBody } from './responses.ts';
 
 export interface PageSizes {

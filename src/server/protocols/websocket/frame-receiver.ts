@@ -4,12 +4,12 @@
  * budget wait for a later turn, and their sockets are paused meanwhile.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
-import { createClientFrameDecoder } from '../../../wire/messages/client-codec.ts';
-import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { FrameLimits } from '../../../wire/frames/decoding.ts';
 import type { IncrementalFrameDecoder } from '../../../wire/frames/incremental-decoder.ts';
+import { createClientFrameDecoder } from '../../../wire/messages/client-codec.ts';
+import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
-import type { Micros, LaneTask } from '../../scheduling/lane.ts';
+import type { LaneTask, Micros } from '../../scheduling/lane.ts';
 
 /** A frame up to this size has only a few requests, and goes ahead of its principal's larger frames. */
 const SMALL_BYTES = 4 * 1024;

@@ -3,21 +3,21 @@
  * of one event-loop turn as one frame. It stops reading from a client that does not read its responses.
  */
 import {
-  AWAITS_INIT,
-  type ProtocolAdapter,
-  type ClientInfo,
   type ApiConnection,
   type ApiResponse,
+  AWAITS_INIT,
+  type ClientInfo,
   type OpenConnection,
+  type ProtocolAdapter,
 } from '../../../api/connection.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { FrameSocket } from '../../../transport/index.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { type ErrorCode, type ErrorDetails, QuorateError } from '../../../wire/errors.ts';
 import { encodeServerMessages } from '../../../wire/messages/client-codec.ts';
 import type { ReceivedMessage, ServerMessage } from '../../../wire/messages/client-protocol.ts';
-import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 import { internalErrorFailure } from '../../loop/requests/client-failure.ts';
-import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import type { FrameReceiver, FrameSource } from './frame-receiver.ts';
 
 /** The most bytes of an incomplete message that are kept for a connection that was rejected. */

@@ -13,13 +13,13 @@ import type { Lineage } from '../../../wire/names/lineage.ts';
 import { type ArchiveDirectory, filterFilesByKind } from './archive-directory.ts';
 import {
   type ArchiveCheckpoint,
-  finalizedLogFileName,
   containsPosition,
+  finalizedLogFileName,
   type LogSummary,
   readFooter,
   readLogFile,
 } from './log-file.ts';
-import { type ArchivePosition, snapshotEndPosition, isSamePosition } from './log-page.ts';
+import { type ArchivePosition, isSamePosition, snapshotEndPosition } from './log-page.ts';
 
 export interface SnapshotInfo {
   readonly name: string;

@@ -1,8 +1,9 @@
 /** Makes the operator choose if a directory has several histories: each may have writes that the others lack. */
 import path from 'node:path';
+
 import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { findRecoveredCluster } from '../../../wire/names/lineage.ts';
-import { type ArchiveRange, type ArchiveCatalog, findRanges, lineagesOf } from './catalog.ts';
+import { type ArchiveCatalog, type ArchiveRange, findRanges, lineagesOf } from './catalog.ts';
 
 /** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
 export function chooseHistory(

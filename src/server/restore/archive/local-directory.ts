@@ -1,13 +1,14 @@
 /** An archive directory on this machine's disk. */
 import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { acquireDirectoryLock } from '../../../storage/disk/lock.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
-import { messageOf, errorCodeOf } from '../../../wire/thrown.ts';
+import { errorCodeOf, messageOf } from '../../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
-import type { ArchivedSnapshot, ArchiveDirectory, FileStamp } from './archive-directory.ts';
+import type { ArchiveDirectory, ArchivedSnapshot, FileStamp } from './archive-directory.ts';
 
 /** Methods reject with IO_FAILED if the disk fails. */
 export class LocalArchiveDirectory implements ArchiveDirectory {

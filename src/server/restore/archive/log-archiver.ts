@@ -9,8 +9,9 @@
  *
  * It leaves a cluster that a recovery has replaced, even if that one still responds.
  */
-import type { Millis } from '../../../base/clock.ts';
+
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
@@ -19,10 +20,10 @@ import { findRanges, readCatalog } from './catalog.ts';
 import {
   type ArchivePosition,
   decodeLogPage,
-  pageEndPosition,
-  snapshotEndPosition,
   isSamePosition,
   type LogPage,
+  pageEndPosition,
+  snapshotEndPosition,
 } from './log-page.ts';
 import { type LogFileLimits, LogWriter } from './log-writer.ts';
 

@@ -7,6 +7,7 @@
  *   summary length   4 bytes, big-endian
  */
 import * as v from 'valibot';
+
 import type { Revision } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.ts';

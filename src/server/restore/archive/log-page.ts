@@ -15,6 +15,7 @@
  * That checksum must cover the same bytes in every version, or another format would look like corruption.
  */
 import { crc32 } from 'node:zlib';
+
 import type { Revision } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogPosition, TermId } from '../../../raft/contract/types.ts';

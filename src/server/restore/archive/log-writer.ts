@@ -2,16 +2,16 @@
 import {
   type ArchiveDirectory,
   archiveFileName,
-  filterFilesByKind,
   archiveFileTime,
+  filterFilesByKind,
 } from './archive-directory.ts';
 import { corruptFile } from './catalog.ts';
 import {
-  finalizedLogFileName,
+  addPageToSummary,
   encodeFooter,
+  finalizedLogFileName,
   type LogSummary,
   readLogFile,
-  addPageToSummary,
 } from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
 

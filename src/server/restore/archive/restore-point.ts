@@ -6,14 +6,13 @@ import { assertFeatureLevel } from '../../../storage/index.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../../wire/versions.ts';
-import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
-import { applyEntry } from '../../maintenance/snapshots/restore.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
+import { applyEntry } from '../../maintenance/snapshots/restore.ts';
+import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
 import type { ArchiveDirectory } from './archive-directory.ts';
-import { chooseHistory, canFollowRange } from './histories.ts';
 import {
-  type ArchiveRange,
   type ArchiveCatalog,
+  type ArchiveRange,
   type CatalogOptions,
   corruptFile,
   corruptionError,
@@ -21,6 +20,7 @@ import {
   type LogFileInfo,
   readCatalog,
 } from './catalog.ts';
+import { canFollowRange, chooseHistory } from './histories.ts';
 import { type ArchiveCheckpoint, pageCheckpoint, readLogFile } from './log-file.ts';
 import type { LogPage } from './log-page.ts';
 

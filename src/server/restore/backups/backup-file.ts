@@ -13,6 +13,7 @@
  * fits this layout.
  */
 import { createHash } from 'node:crypto';
+
 import { encodeManifest, type SnapshotManifest } from '../../../storage/index.ts';
 
 export const MAGIC = Buffer.from('quorate snapshot', 'latin1');

@@ -1,6 +1,7 @@
 /** Makes a backup directly from a state machine, which must not change until the backup is complete. */
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+
 import type { StateMachine } from '../../../kv/index.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import { encodeChunks } from '../../maintenance/snapshots/chunks.ts';

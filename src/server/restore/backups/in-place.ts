@@ -9,6 +9,7 @@
  */
 import { rename, rmdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
 import {
   filterLostDirectories,

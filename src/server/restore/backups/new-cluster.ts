@@ -8,16 +8,17 @@
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+
 import { systemClock } from '../../../base/system-clock.ts';
 import type { AccessRules } from '../../../kv/access/rules.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../../storage/index.ts';
 import type { PeerEndpoint } from '../../../transport/index.ts';
 import { SnapshotDecoder, type StateOptions } from '../../maintenance/snapshots/chunks.ts';
-import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
 import type { BackupManifest } from './backup-file.ts';
-import { StagingDirectory } from './staging-directory.ts';
 import { type BackupFile, openBackup } from './read-backup.ts';
+import { type RestoredCluster, type RestoreOptions, restoreIntoDirectories } from './restored-directories.ts';
+import { StagingDirectory } from './staging-directory.ts';
 
 export type { SnapshotManifest };
 

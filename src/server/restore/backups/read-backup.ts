@@ -1,6 +1,7 @@
 /** Reads a backup file and reports corruption, with the number of the chunk and its position in the file. */
 import { createHash, type Hash } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
+
 import {
   assertFeatureLevel,
   chunkRange,
@@ -13,10 +14,10 @@ import { FILE_TYPE_DETECTION_BYTES, rejectWrongFileKind } from '../../../wire/sn
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import {
   type BackupManifest,
-  hasValidBackupFields,
   HASH_ALGORITHM,
   HASH_BYTES,
   HEADER_BYTES,
+  hasValidBackupFields,
   MAGIC,
   paddingAfter,
 } from './backup-file.ts';

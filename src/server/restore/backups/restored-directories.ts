@@ -2,6 +2,9 @@
  * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
  * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
  */
+
+import { encodeChanges } from '../../../kv/access/change-codec.ts';
+import { paginateRules } from '../../../kv/access/difference.ts';
 import {
   type ExpiredCounts,
   MAX_FIRST_REVISION,
@@ -9,16 +12,14 @@ import {
   revisionFromTimestamp,
   type StateMachine,
 } from '../../../kv/index.ts';
-import { encodeChanges } from '../../../kv/access/change-codec.ts';
-import { paginateRules } from '../../../kv/access/difference.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
-import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../../storage/index.ts';
+import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import type { PeerEndpoint } from '../../../transport/index.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
+import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { memberId } from '../../../wire/names/member-id.ts';
-import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { encodeChunks } from '../../maintenance/snapshots/chunks.ts';
 import type { BackupManifest } from './backup-file.ts';

@@ -1,10 +1,11 @@
 /** Creates directories under a temporary name next to their final place, and renames them when all are complete. */
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
+
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
-import { deleteAtExit } from './delete-at-exit.ts';
 import { errorCodeOf } from '../../../wire/thrown.ts';
+import { deleteAtExit } from './delete-at-exit.ts';
 
 export { syncDirectory };
 

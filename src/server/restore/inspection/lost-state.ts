@@ -1,15 +1,16 @@
 /** Rebuilds the state of a lost directory, and finds the revision from which it differs from a running cluster. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+
 import type { StateMachine } from '../../../kv/index.ts';
 import type { KeyChange } from '../../../kv/records/change-log.ts';
 import type { KvRecord, Revision } from '../../../ops/records.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
+import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
+import { inheritedLogFrom, lastSharedIndex } from '../../../storage/directory/lost-directories.ts';
+import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
 import { readState } from '../../../storage/log/log-records.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
-import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
-import { lastSharedIndex, inheritedLogFrom } from '../../../storage/directory/lost-directories.ts';
-import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import type { InheritedLog } from '../../../wire/messages/peer-protocol.ts';
 import { latestGenesisOf } from '../../cluster/members/genesis-members.ts';

@@ -6,26 +6,27 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
+
 import { systemClock } from '../../../base/system-clock.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
-import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
-import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
 import {
   assertNoPendingRestore,
   findClusterEvidence,
 } from '../../../storage/directory/directory-inspection.ts';
-import { readLostDirectories } from '../../../storage/directory/lost-directories.ts';
+import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
+import { readLostDirectories } from '../../../storage/directory/lost-directories.ts';
 import {
   assertFeatureLevel,
   type IdentityRecord,
   isDataLoss,
   openDataDirectory,
 } from '../../../storage/index.ts';
+import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
+import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
-import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 
 export type { IdentityRecord };
 

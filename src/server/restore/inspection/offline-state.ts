@@ -5,11 +5,12 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
 import path from 'node:path';
+
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../kv/index.ts';
-import { ScratchFile } from '../../../storage/index.ts';
-import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
-import { isError } from '../../../wire/thrown.ts';
 import { isDiskFull } from '../../../storage/contract/errors.ts';
+import { ScratchFile } from '../../../storage/index.ts';
+import { isError } from '../../../wire/thrown.ts';
+import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
 const VALUES_BYTES = 8 * 1024 * 1024;
 

@@ -2,17 +2,18 @@
  * Rebuilds the state of a node from its data directory alone: from the newest complete snapshot and the log after it.
  */
 import { tmpdir } from 'node:os';
+
 import type { StateMachine } from '../../../kv/index.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
-import { walkLog } from '../../../storage/offline/log-walk.ts';
-import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import { readState } from '../../../storage/log/log-records.ts';
-import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
 import type { StateRecord } from '../../../storage/log/state-record.ts';
+import { walkLog } from '../../../storage/offline/log-walk.ts';
+import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
+import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
+import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
 import { readIdentity } from './offline-directory.ts';
 import { offlineStateOptions } from './offline-state.ts';
-import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
 
 const LOG_END = Number.MAX_SAFE_INTEGER;
 

@@ -4,16 +4,15 @@
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+
 import type { StateMachine } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { chainStart } from '../../../storage/contract/hash-chain.ts';
 import {
-  findClusterEvidence,
   filterLostDirectories,
+  findClusterEvidence,
 } from '../../../storage/directory/directory-inspection.ts';
-import { walkLog } from '../../../storage/offline/log-walk.ts';
-import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import {
   type IdentityRecord,
   type KeyValueEngine,
@@ -22,16 +21,18 @@ import {
 } from '../../../storage/index.ts';
 import { readState } from '../../../storage/log/log-records.ts';
 import { STATE_VERSION, type StateRecord } from '../../../storage/log/state-record.ts';
-import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
+import { walkLog } from '../../../storage/offline/log-walk.ts';
+import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
+import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
+import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
 import { dataLossError, EMPTY_MEMBERSHIP, nullIfDataLoss, readIdentity } from './offline-directory.ts';
 import { conflictsWithLog } from './replay.ts';
 import { applyNewerStoredRules } from './stored-rules.ts';
-import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
 const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
 const IDENTITY_LOST =

@@ -2,13 +2,14 @@
  * Lists the snapshots of a data directory and any corruption in them. A corrupt chunk is reported with its number and its
  * position in the file.
  */
-import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
-import { chunkRange, decodeManifest, isValidChunk, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
+
 import type { SnapshotManifest } from '../../../storage/index.ts';
+import { chunkRange, decodeManifest, isValidChunk, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
+import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import {
   snapshotDataPath,
-  snapshotManifestPath,
   snapshotIdFromFileName,
+  snapshotManifestPath,
 } from '../../../storage/snapshots/manifest.ts';
 
 export interface SnapshotSummary {

@@ -1,5 +1,6 @@
 /** Carries the access rules of a data directory over to an older state, so that losing writes does not widen access. */
 import path from 'node:path';
+
 import { needsLogin } from '../../../kv/access/rules.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import { filterLostDirectories } from '../../../storage/directory/directory-inspection.ts';

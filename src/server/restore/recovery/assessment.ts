@@ -1,10 +1,11 @@
 /** Evaluates the node reports: which cluster they belong to, whose log is the newest, and whether it is complete. */
+
+import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { LossEstimate } from './steps.ts';
-import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 
 /** The report of a node, with the client address at which it responds. */
 export interface NodeResponse extends SurvivorReport {

@@ -16,19 +16,19 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
-import type { Genesis, NamedAddress, InheritedLog } from '../../../wire/messages/peer-protocol.ts';
+import type { Genesis, InheritedLog, NamedAddress } from '../../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import { firstRevision, writeInitialSnapshot } from '../backups/restored-directories.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { localPeerAddress } from '../../cluster/members/link-options.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
-import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
+import { applyEntry, restoreState, stateOptions } from '../../maintenance/snapshots/restore.ts';
 import { toEventLogWrite } from '../../runtime/events/event-log.ts';
 import type { FailoverRecord } from '../../runtime/events/failover-recorder.ts';
-import { applyEntry, restoreState, stateOptions } from '../../maintenance/snapshots/restore.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
+import { firstRevision, writeInitialSnapshot } from '../backups/restored-directories.ts';
 import type { BootstrapStep } from './steps.ts';
 
 /** How many original clusters a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */

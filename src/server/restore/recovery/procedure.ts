@@ -11,26 +11,27 @@
  * each: the command asks every member at its last known address, and every node that responds polls its peers.
  * The caller supplies network and clocks, so the simulator runs this code.
  */
-import type { Millis } from '../../../base/clock.ts';
+
 import { ChangeTracker } from '../../../admin/failures.ts';
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
+import type { Millis } from '../../../base/clock.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import {
-  type NodeResponse,
   assessRecovery,
-  type RecoveryAssessment,
   initialMemberOf,
+  type NodeResponse,
+  type RecoveryAssessment,
   type SurvivorWithLog,
 } from './assessment.ts';
 import { discoverSurvivors } from './search.ts';
 import {
-  recoveryNotNeededError,
   type LossEstimate,
   type RecoveryRequest,
   type RecoveryStep,
+  recoveryNotNeededError,
 } from './steps.ts';
-import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 /** How long a node may take to report. One that misses this timeout in the first search counts as lost. */
 const RESPONSE_TIMEOUT_MS: Millis = 2_000;

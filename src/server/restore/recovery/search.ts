@@ -1,8 +1,9 @@
 /** Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask its peers. */
+
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { NodeResponse } from './assessment.ts';
 import type { RecoveryStep } from './steps.ts';
-import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 export interface DiscoveryResult {
   /** One response for each node, sorted by name. */

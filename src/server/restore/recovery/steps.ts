@@ -1,5 +1,6 @@
 /** The requests that `quorate recover` sends to a node. admin/survivor-report.ts has its response. */
 import * as v from 'valibot';
+
 import { MAX_TTL_MS } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { isAddress } from '../../cluster/members/peer-address.ts';

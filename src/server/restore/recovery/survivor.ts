@@ -8,6 +8,14 @@
  * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
+
+import type { NodeStatus } from '../../../admin/status.ts';
+import type {
+  LogSummary,
+  PeerFindings,
+  SurvivorReport,
+  SurvivorState,
+} from '../../../admin/survivor-report.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
@@ -25,21 +33,14 @@ import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.
 import { clusterIdOf, genesisMembership, latestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { localPeerAddress } from '../../cluster/members/link-options.ts';
 import { nodeNamesOf } from '../../cluster/members/membership-plans.ts';
+import { isAddress } from '../../cluster/members/peer-address.ts';
 import { type PeerPoll, recoveryBlocker } from '../../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../../config/settings.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { NodeStatus } from '../../../admin/status.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
-import { type BootstrapStep, recoveryNotNeededError, type RecoveryRequest } from './steps.ts';
-import type {
-  LogSummary,
-  PeerFindings,
-  SurvivorReport,
-  SurvivorState,
-} from '../../../admin/survivor-report.ts';
-import { isAddress } from '../../cluster/members/peer-address.ts';
+import { type BootstrapStep, type RecoveryRequest, recoveryNotNeededError } from './steps.ts';
 
 interface SurvivorRuntime {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;

@@ -1,8 +1,8 @@
 /** The interface through which other modules use a node's runtime. `node/node-runtime.ts` implements it. */
 import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Raft } from '../../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
+import type { Raft } from '../../../raft/raft.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { LoopEvent } from './loop-types.ts';

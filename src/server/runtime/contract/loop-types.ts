@@ -1,20 +1,21 @@
 /** The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by events. */
-import type { Millis } from '../../../base/clock.ts';
+
 import type { ApiResponse } from '../../../api/connection.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { DecisionLogger, EffectiveMembership, LogFetch, LogWrite } from '../../../raft/contract/io.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
-import type { LogIndex, MemberId, LogPosition, Term, WriteSeq } from '../../../raft/contract/types.ts';
+import type { LogIndex, LogPosition, MemberId, Term, WriteSeq } from '../../../raft/contract/types.ts';
 import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { PeerMessage, StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
-import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
 import type { LoopAudit } from '../host/audit.ts';
 import type { LoopObserver } from '../host/node-host.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
 /** Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process. */
 export type ConnectionId = number;

@@ -1,8 +1,8 @@
 /** Writes and reads the records of the event log (kv/event-log), whose details are JSON objects. */
 import type { KvClient } from '../../../api/local-client.ts';
 import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
-import type { OperationOf } from '../../../ops/index.ts';
 import { EVENT_LOG_KINDS, type EventLogKind } from '../../../ops/event-log.ts';
+import type { OperationOf } from '../../../ops/index.ts';
 
 export interface NewEventLogRecord {
   readonly kind: EventLogKind;

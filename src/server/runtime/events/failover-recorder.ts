@@ -11,18 +11,19 @@
  * length. A follower adds its own record if it has measured much more than the event log shows, and `quorate report`
  * prefers the longest record for the same terms (cli/drill/failovers.ts).
  */
-import type { Millis } from '../../../base/clock.ts';
+
+import type { FailoverRecord as ReportedFailover } from '../../../admin/event-log.ts';
 import type { KvClient } from '../../../api/local-client.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { parseEventDetails, writeToEventLog } from '../events/event-log.ts';
-import type { HostClock } from '../host/node-host.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
+import { parseEventDetails, writeToEventLog } from '../events/event-log.ts';
 import type { Logger } from '../host/logger.ts';
-import type { FailoverRecord as ReportedFailover } from '../../../admin/event-log.ts';
+import type { HostClock } from '../host/node-host.ts';
 
 const TIMEOUT_MS = 10_000;
 /** The pause before a failed request is retried. A follower also gives the leader this long to store its record. */

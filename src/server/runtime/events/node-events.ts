@@ -1,6 +1,7 @@
 /** Keeps the recent lines of the node's logger, so that a console that is opened later can show them. */
-import type { Millis } from '../../../base/clock.ts';
+
 import type { NodeEvent } from '../../../admin/activity.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { Logger } from '../host/logger.ts';
 
 /**

@@ -1,18 +1,19 @@
 /** Logs what happens to a node, and stores it for the console. */
-import type { Millis } from '../../../base/clock.ts';
+
 import type { EventsResponse } from '../../../admin/activity.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 import { MAX_TIMEOUT_MULTIPLIER } from '../../../raft/state/heartbeat-gaps.ts';
 import type { LinkWarning } from '../../../transport/index.ts';
-import type { HostClock } from '../host/node-host.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { LeaderChangeLog } from './leader-change-log.ts';
+import type { NodeSettings } from '../../config/settings.ts';
+import type { ActiveRuntime } from '../contract/active-runtime.ts';
 import type { Logger } from '../host/logger.ts';
+import type { HostClock } from '../host/node-host.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import { IncidentLog } from '../metrics/incident-log.ts';
-import type { ActiveRuntime } from '../contract/active-runtime.ts';
-import type { NodeSettings } from '../../config/settings.ts';
 import { ConsoleOrigins } from './console-origins.ts';
+import { LeaderChangeLog } from './leader-change-log.ts';
 import { NodeEvents } from './node-events.ts';
 import { RequestLoad } from './request-load.ts';
 

@@ -1,6 +1,7 @@
 /** Counts the requests of a node and their durations for each second of the last minutes. */
-import type { Millis } from '../../../base/clock.ts';
+
 import { type LoadSample, SERVICE_ERROR_CODES } from '../../../admin/activity.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 

@@ -1,5 +1,6 @@
 /** Finds the incidents that outlast a restart. Their times are milliseconds since 1970. */
 import * as v from 'valibot';
+
 import { INCIDENT_WINDOW_MS, type Incidents } from '../../../admin/incidents.ts';
 import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
 import type { NodeRun } from '../../../storage/index.ts';

@@ -1,6 +1,7 @@
 /** The records of the audit log. docs/operate/security.md#audit-log describes the fields. */
-import type { Principal } from '../../../kv/contract/principal.ts';
+
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 
 export interface AuditRecord {

@@ -1,6 +1,7 @@
 /** The faults that a drill (a failover test that an operator requests) can inject into a node. */
-import type { Millis } from '../../../base/clock.ts';
+
 import type { FaultName } from '../../../admin/faults.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 export interface FaultInjector {
   /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns immediately. */

@@ -1,6 +1,7 @@
 /** The log of a node as JSON lines. A slow reader never stops the node. */
 import type { Writable } from 'node:stream';
-import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino';
+import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pino';
+
 import type { NodeSettings } from '../../config/settings.ts';
 
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */

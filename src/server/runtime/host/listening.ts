@@ -3,9 +3,10 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { Cancel } from '../../../base/clock.ts';
+
 import type { OpenConnection } from '../../../api/connection.ts';
 import type { KvClient } from '../../../api/local-client.ts';
+import type { Cancel } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
 import type {

@@ -2,11 +2,12 @@
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
  * interface. `systemHost` implements it for a real machine, and the simulator has its own implementation.
  */
-import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
+
 import type { StartProblem } from '../../../admin/status.ts';
 import type { ApiResponse } from '../../../api/connection.ts';
-import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
+import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
+import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../../raft/contract/io.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
@@ -14,10 +15,10 @@ import type { DataDirectory, NodeRun } from '../../../storage/index.ts';
 import type { DialPeer } from '../../../transport/index.ts';
 import type { ReadLevel, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../../wire/versions.ts';
+import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
 import type { AuditSink } from './audit.ts';
-import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
 import type { FaultInjector } from './faults.ts';
 import type { AuthenticationService, BoundListeners, NodeHandlers } from './listening.ts';
 

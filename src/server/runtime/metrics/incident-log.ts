@@ -1,12 +1,13 @@
 /** Keeps recent incidents. admin/incidents.ts describes their kinds. */
-import type { Millis } from '../../../base/clock.ts';
+
 import {
+  INCIDENT_THRESHOLD_MS,
   INCIDENT_WINDOW_MS,
   type IncidentKind,
   type Incidents,
-  INCIDENT_THRESHOLD_MS,
   WIPE_WINDOW_MS,
 } from '../../../admin/incidents.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 const SECOND_MS = 1_000;
 /** A count stops here. It allows one incident in each second of the window. */

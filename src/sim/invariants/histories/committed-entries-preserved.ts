@@ -9,7 +9,7 @@
  */
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
-import { haveDiverged, HistoryTree, type HistoryPoint, ancestorAt } from './history-tree.ts';
+import { ancestorAt, type HistoryPoint, HistoryTree, haveDiverged } from './history-tree.ts';
 
 export const SINGLE_HISTORY_INVARIANT = 'only an older copy can begin a second history';
 

@@ -6,7 +6,7 @@
  *   n2 has 3@2 "y" and sends 4@2 "z"
  *   n1 has 3@2 "x" and stores 4@2 "z"         <- broken
  */
-import type { Entry, LogIndex, MemberId, Message, LogWrite } from '../../../raft/index.ts';
+import type { Entry, LogIndex, LogWrite, MemberId, Message } from '../../../raft/index.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PayloadHashes } from '../model/payload-hash.ts';
 import { PerNode } from '../model/per-node.ts';

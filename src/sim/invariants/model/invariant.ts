@@ -9,11 +9,11 @@ import type {
   DurableState,
   Entry,
   LogIndex,
-  Message,
-  MemberId,
   LogPosition,
-  RaftStatus,
   LogWrite,
+  MemberId,
+  Message,
+  RaftStatus,
   WriteSeq,
 } from '../../../raft/index.ts';
 

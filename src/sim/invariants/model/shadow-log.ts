@@ -1,4 +1,4 @@
-import type { HardState, LogIndex, LogPosition, Term, LogWrite } from '../../../raft/index.ts';
+import type { HardState, LogIndex, LogPosition, LogWrite, Term } from '../../../raft/index.ts';
 
 /**
  * A model of a node's log that stores only the term of each entry. That is enough, because index and term (shown as

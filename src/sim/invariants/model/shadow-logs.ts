@@ -8,7 +8,7 @@
  *   ended                   memory is lost; #5, or #5 and #6, may still have reached the disk
  *   started                 the disk must have the state after #4, #5 or #6, or durability is violated
  */
-import type { Entry, HardState, MemberId, LogPosition, Term, LogWrite } from '../../../raft/index.ts';
+import type { Entry, HardState, LogPosition, LogWrite, MemberId, Term } from '../../../raft/index.ts';
 import type { Observation } from './invariant.ts';
 import { PerNode } from './per-node.ts';
 import { ShadowStore } from './shadow-log.ts';

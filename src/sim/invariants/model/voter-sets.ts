@@ -9,10 +9,10 @@
 import type {
   DurableState,
   LogIndex,
+  LogWrite,
   MemberId,
   Membership,
   MembershipEntry,
-  LogWrite,
 } from '../../../raft/index.ts';
 import type { CommitHistory } from './commit-history.ts';
 

@@ -10,7 +10,7 @@
  *   n4 has stored 9 entries      allowed
  *   n4 has stored 4 entries      <- broken
  */
-import type { LogIndex, MemberId, RaftStatus, LogWrite } from '../../../raft/index.ts';
+import type { LogIndex, LogWrite, MemberId, RaftStatus } from '../../../raft/index.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';

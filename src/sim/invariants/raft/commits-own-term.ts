@@ -10,8 +10,9 @@
  *   n1 reports 3 as committed   allowed, and 2@2 with it
  *   n1 reports 2 as committed   <- broken: a node with 2@3 can still win an election and overwrite it
  */
-import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
+
 import type { CommitHistory } from '../model/commit-history.ts';
+import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 
 export class CommitsOwnTerm implements Invariant {
   readonly name = 'only current-term entries commit by count';

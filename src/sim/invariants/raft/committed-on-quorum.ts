@@ -14,10 +14,10 @@
  *   n1 sends commit 3       <- broken: only n1 has 3@1
  */
 import type { LogIndex, MemberId } from '../../../raft/index.ts';
-import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import type { CommitHistory } from '../model/commit-history.ts';
-import { VoterSets } from '../model/voter-sets.ts';
+import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
+import { VoterSets } from '../model/voter-sets.ts';
 
 interface MissingQuorum {
   readonly voters: readonly MemberId[];

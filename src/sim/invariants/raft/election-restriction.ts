@@ -10,7 +10,7 @@
  *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"
  *     <- broken: 2@2 may be committed, and n1 would overwrite it
  */
-import type { HardState, MemberId, Term, LogWrite } from '../../../raft/index.ts';
+import type { HardState, LogWrite, MemberId, Term } from '../../../raft/index.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';

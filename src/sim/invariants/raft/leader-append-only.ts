@@ -9,7 +9,7 @@
  *   n1 writes "truncate from 3"                  <- broken
  *   n1 writes "term 3; truncate from 3"          allowed: it now follows the leader of term 3
  */
-import type { LogIndex, MemberId, LogWrite } from '../../../raft/index.ts';
+import type { LogIndex, LogWrite, MemberId } from '../../../raft/index.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';

@@ -9,8 +9,8 @@
  *   n3 becomes leader of term 3, its log ends at 3@2       <- broken: 4@2 will be overwritten
  */
 import type { MemberId, Term } from '../../../raft/index.ts';
-import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import type { CommitHistory } from '../model/commit-history.ts';
+import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 

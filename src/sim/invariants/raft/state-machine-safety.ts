@@ -8,8 +8,9 @@
  *   n1 applies 5@2 "x"
  *   n2 applies 5@3 "y"       <- broken
  */
-import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
+
 import type { CommitHistory } from '../model/commit-history.ts';
+import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import type { PayloadHashes } from '../model/payload-hash.ts';
 
 export class StateMachineSafety implements Invariant {

@@ -5,7 +5,7 @@
  */
 import type { LogIndex } from '../../../raft/index.ts';
 import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';
-import { InvariantViolation, type Invariant, type Observation } from '../model/invariant.ts';
+import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 
 /**
  * The loop in `#trueAgeMs` stops when an iteration adds less than this many milliseconds to its estimate. The slowest

@@ -14,8 +14,8 @@
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
-import { step } from '../../model/operations.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
+import { step } from '../../model/operations.ts';
 import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 

@@ -8,14 +8,15 @@
  *   and 8 are not enough, because a watch from 5 also needs the event of 5. The expected number of events comes from
  *   a second replay, which never frees old events.
  */
-import { createStateMachine } from '../../../kv/index.ts';
-import type { StateLimits } from '../../../kv/index.ts';
+
 import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { CommittedRequest } from '../../../kv/contract/request.ts';
+import type { StateLimits } from '../../../kv/index.ts';
+import { createStateMachine } from '../../../kv/index.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
 import { SESSION_MODELS } from '../../model/sessions.ts';
 import { InvariantViolation } from '../model/invariant.ts';
-import type { CommittedRequest } from '../../../kv/contract/request.ts';
 
 export interface ReplicaState {
   readonly node: string;

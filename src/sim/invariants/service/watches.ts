@@ -9,14 +9,15 @@
  *   reported    2: put a │ 2: put a                           <- broken: 2 is repeated
  *   reported    4: delete a                                   <- broken: 2 is missing
  */
-import { createStateMachine } from '../../../kv/index.ts';
-import type { StateLimits, StateMachine } from '../../../kv/index.ts';
-import { inRange, keyToLatin1, toLatin1Range } from '../../../kv/tables/key-text.ts';
+
 import type { KeyRange, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { StateLimits, StateMachine } from '../../../kv/index.ts';
+import { createStateMachine } from '../../../kv/index.ts';
+import { inRange, keyToLatin1, toLatin1Range } from '../../../kv/tables/key-text.ts';
 import type { WatchFilter } from '../../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
-import type { TimedEntry } from './lease-expiry.ts';
 import { InvariantViolation } from '../model/invariant.ts';
+import type { TimedEntry } from './lease-expiry.ts';
 
 /**
  * One notification that a watch has received. A 'batch' holds the events of one revision, formatted by `formatEvents`.

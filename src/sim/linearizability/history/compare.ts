@@ -4,16 +4,16 @@
  */
 import type {
   Operation,
+  OperationResponse,
   Query,
   QueryResult,
-  OperationResponse,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { firstScanPage, read } from '../../model/reads.ts';
-import { UNKNOWN } from '../../model/operation-model.ts';
-import { bytesToText, recordsInRange } from '../../model/state.ts';
-import type { RecordMap } from '../../model/state.ts';
-import { NOT_RECORDED } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import { UNKNOWN } from '../../model/operation-model.ts';
+import { firstScanPage, read } from '../../model/reads.ts';
+import type { RecordMap } from '../../model/state.ts';
+import { bytesToText, recordsInRange } from '../../model/state.ts';
+import { NOT_RECORDED } from './history.ts';
 
 type PlainObject = Readonly<Record<string, unknown>>;
 

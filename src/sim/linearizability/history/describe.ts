@@ -7,19 +7,19 @@ import type {
   KeyRange,
   KvRecord,
   Operation,
+  OperationResponse,
   PutOperation,
   Query,
   QueryResult,
-  OperationResponse,
   StepResult,
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isRead } from '../../../ops/index.ts';
-import { bytesToText, NO_LEASE } from '../../model/state.ts';
-import { NOT_RECORDED } from './history.ts';
-import type { RecordedReadResponse, ClientOperation } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import { bytesToText, NO_LEASE } from '../../model/state.ts';
+import type { ClientOperation, RecordedReadResponse } from './history.ts';
+import { NOT_RECORDED } from './history.ts';
 
 const MAX_TEXT = 40;
 

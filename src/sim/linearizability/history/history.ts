@@ -6,13 +6,13 @@
  */
 import type {
   Operation,
+  OperationResponse,
   Query,
   QueryResult,
-  OperationResponse,
   Revision,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
+import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 
 export type History = readonly ClientOperation[];
 

@@ -16,26 +16,26 @@
 import type {
   Compare,
   Failure,
+  HistoricalResult,
   KvRecord,
   Operation,
-  HistoricalResult,
-  QueryResult,
   OperationResponse,
+  QueryResult,
   Revision,
   StepFailure,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { recordsByLease, withLease, withoutLease } from '../../model/leases.ts';
-import { step } from '../../model/operations.ts';
-import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/operation-model.ts';
-import type { Oracle, RevisionField } from '../../model/operation-model.ts';
-import { bytesToText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
-import type { ModelState } from '../../model/state.ts';
-import { readMatches, responsesMatch, ANY_HISTORICAL_RESULT, asQueryResult } from '../history/compare.ts';
-import type { OnUnknownFieldLearned } from '../history/compare.ts';
-import { NOT_RECORDED } from '../history/history.ts';
-import type { ClientOperation } from '../history/history.ts';
-import type { Model, TimedCall } from './model.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import { recordsByLease, withLease, withoutLease } from '../../model/leases.ts';
+import type { Oracle, RevisionField } from '../../model/operation-model.ts';
+import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/operation-model.ts';
+import { step } from '../../model/operations.ts';
+import type { ModelState } from '../../model/state.ts';
+import { bytesToText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
+import type { OnUnknownFieldLearned } from '../history/compare.ts';
+import { ANY_HISTORICAL_RESULT, asQueryResult, readMatches, responsesMatch } from '../history/compare.ts';
+import type { ClientOperation } from '../history/history.ts';
+import { NOT_RECORDED } from '../history/history.ts';
+import type { Model, TimedCall } from './model.ts';
 
 export interface StoreInput {
   readonly call: ClientOperation;

@@ -8,24 +8,24 @@
  */
 import type { Failure, Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
-import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import type { ModelSessionLimits } from '../../model/operation-model.ts';
-import { validateHistory, MalformedHistory } from '../history/validate.ts';
+import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { describeOperation } from '../history/describe.ts';
-import { NOT_RECORDED } from '../history/history.ts';
 import type { CommittedLog, History } from '../history/history.ts';
-import { matchAcknowledged, matchUnknown } from './match-writes.ts';
-import type { AckedWrite } from './match-writes.ts';
-import { CompletedOperations } from './completed-operations.ts';
-import type { PositionedOperation } from './completed-operations.ts';
+import { NOT_RECORDED } from '../history/history.ts';
+import { MalformedHistory, validateHistory } from '../history/validate.ts';
 import { checkHistoricalReads } from './compact-revisions.ts';
-import { completedReads, checkReadLevel, checkNoFutureReads } from './reads.ts';
+import type { PositionedOperation } from './completed-operations.ts';
+import { CompletedOperations } from './completed-operations.ts';
+import type { AckedWrite } from './match-writes.ts';
+import { matchAcknowledged, matchUnknown } from './match-writes.ts';
 import type { CompletedRead } from './reads.ts';
-import { checkLogOrder, positionOfRead, replayLog } from './replay-log.ts';
+import { checkNoFutureReads, checkReadLevel, completedReads } from './reads.ts';
 import type { LeaseTermination } from './replay-log.ts';
+import { checkLogOrder, positionOfRead, replayLog } from './replay-log.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
-import { ViolationCollector } from './violation.ts';
 import type { ReplayViolation } from './violation.ts';
+import { ViolationCollector } from './violation.ts';
 
 export type ReplayVerdict =
   /** The history is linearizable. `slots` lists the log's requests, each with the client operation that sent it. */

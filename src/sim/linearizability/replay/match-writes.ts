@@ -3,7 +3,7 @@
  * revision in its response. The remaining requests are matched with writes whose outcome is unknown.
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import { responsesMatch, operationKey, sameOperation } from '../history/compare.ts';
+import { operationKey, responsesMatch, sameOperation } from '../history/compare.ts';
 import { describeOperation, describeResponse, describeWrite } from '../history/describe.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from '../history/history.ts';
 import type { CompletedOperations } from './completed-operations.ts';

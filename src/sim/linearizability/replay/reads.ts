@@ -1,15 +1,15 @@
 /** Checks each answered read: its data must match the replayed log, and its level and revision must be as requested. */
 import type { Query, QueryResult, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
-import { step } from '../../model/operations.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
+import { step } from '../../model/operations.ts';
 import type { ModelState } from '../../model/state.ts';
-import { readMatches, responsesMatch, asQueryResult } from '../history/compare.ts';
-import { MalformedHistory } from '../history/validate.ts';
+import { asQueryResult, readMatches, responsesMatch } from '../history/compare.ts';
 import { describeOperation } from '../history/describe.ts';
+import type { History, RecordedReadOperation, RecordedReadResponse } from '../history/history.ts';
 import { NOT_RECORDED } from '../history/history.ts';
-import type { RecordedReadResponse, History, RecordedReadOperation } from '../history/history.ts';
 import { throwNotModeled } from '../history/not-modeled.ts';
+import { MalformedHistory } from '../history/validate.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';

@@ -7,12 +7,12 @@ import type {
   Revision,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
-import { stepRequest } from '../../model/requests.ts';
 import type { ModelSessionLimits } from '../../model/operation-model.ts';
+import { stepRequest } from '../../model/requests.ts';
 import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
 import type { CommittedLog } from '../history/history.ts';
-import { compareRead } from './reads.ts';
 import type { CompletedRead } from './reads.ts';
+import { compareRead } from './reads.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
 

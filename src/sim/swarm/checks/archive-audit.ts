@@ -6,13 +6,14 @@
  * the later ones of its range.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ALL_IN_MEMORY, createStateMachine } from '../../../kv/index.ts';
+
 import type { KvRecord, Revision, StateLimits, StateMachine } from '../../../kv/index.ts';
+import { ALL_IN_MEMORY, createStateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/index.ts';
-import { type ArchiveRange, findRanges, readCatalog } from '../../../server/restore/archive/catalog.ts';
-import { pageEndPosition, type LogPage } from '../../../server/restore/archive/log-page.ts';
-import { loadRestorePoint } from '../../../server/restore/archive/restore-point.ts';
 import { applyEntry } from '../../../server/maintenance/snapshots/restore.ts';
+import { type ArchiveRange, findRanges, readCatalog } from '../../../server/restore/archive/catalog.ts';
+import { type LogPage, pageEndPosition } from '../../../server/restore/archive/log-page.ts';
+import { loadRestorePoint } from '../../../server/restore/archive/restore-point.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';

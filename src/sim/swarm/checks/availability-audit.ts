@@ -3,9 +3,10 @@
  * answers clients (invariants/service/availability.ts). In runs with `auditsImpairedNodes` it also finds the majority
  * whose disks are at most slow, for impairment-audit.ts.
  */
+
+import { Availability } from '../../invariants/service/availability.ts';
 import { MAX_WRITE_MS } from '../../invariants/service/impaired-availability.ts';
 import { livenessOptions } from '../../invariants/service/liveness.ts';
-import { Availability } from '../../invariants/service/availability.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { Prober } from '../../workload/prober.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';

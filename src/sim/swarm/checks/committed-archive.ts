@@ -2,9 +2,9 @@ import type { Entry, MembershipEntry } from '../../../raft/contract/entry.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { canRemainNonVoter } from '../../../wire/names/registrations.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { EntryWithTimes } from './final-checks.ts';
-import { canRemainNonVoter } from '../../../wire/names/registrations.ts';
 
 /** Keeps every entry that was ever committed, even after the nodes have compacted it out of their logs. */
 export class CommittedArchive {

@@ -1,24 +1,25 @@
 /** The checks at the end of a run. They examine the clients' responses, the committed log, and every node's state. */
+
+import type { KvRecord, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { checkByteLimits, type LimitRejections } from '../../invariants/service/byte-limits.ts';
 import { checkKeyExpiry, KEY_EXPIRES_ON_TIME } from '../../invariants/service/key-expiry.ts';
-import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
 import type { LeaseExpiryStats, ProposedEntry } from '../../invariants/service/lease-expiry.ts';
-import { checkReplicas } from '../../invariants/service/replicas.ts';
+import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
+import type { LockChecker } from '../../invariants/service/locks.ts';
 import type { ReplicaState } from '../../invariants/service/replicas.ts';
-import { checkWatches } from '../../invariants/service/watches.ts';
+import { checkReplicas } from '../../invariants/service/replicas.ts';
 import type { WatchHistory } from '../../invariants/service/watches.ts';
-import { checkLinearizability } from '../../linearizability/index.ts';
+import { checkWatches } from '../../invariants/service/watches.ts';
 import type { History } from '../../linearizability/index.ts';
+import { checkLinearizability } from '../../linearizability/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { parseCount } from '../../workload/lock-holder.ts';
+import { COUNT_KEY, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import type { KvRecord, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
-import type { LockChecker } from '../../invariants/service/locks.ts';
-import { COUNT_KEY, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
-import { parseCount } from '../../workload/lock-holder.ts';
 
 /** An entry of the log with the times at which it was first written and first applied. */
 export interface EntryWithTimes {

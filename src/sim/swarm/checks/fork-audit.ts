@@ -6,12 +6,13 @@
  * - After the operator has emptied the stopped nodes, a majority of one history elects a leader, and all its members
  *   catch up.
  */
-import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
+
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
+import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { Kernel } from '../../kernel/kernel.ts';
-import { haveDiverged, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
+import { type HistoryPoint, haveDiverged } from '../../invariants/histories/history-tree.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { settledMembersOf } from './committed-archive.ts';
 

@@ -1,7 +1,7 @@
 /** The checks that hold however many histories a cluster has. They apply from the start to the end of every run. */
 import type { RestoredCluster } from '../../../server/restore/backups/restored-directories.ts';
-import { type ClusterCreationFacts, ClusterCreation } from '../../invariants/histories/cluster-creation.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
+import { ClusterCreation, type ClusterCreationFacts } from '../../invariants/histories/cluster-creation.ts';
 import { CommittedEntriesPreserved } from '../../invariants/histories/committed-entries-preserved.ts';
 import { PreviousEntryConsistency } from '../../invariants/histories/previous-entry-consistency.ts';
 import type { Invariant, Observation } from '../../invariants/model/invariant.ts';

@@ -2,10 +2,11 @@
  * Runs the model of health (src/health) on the statuses of the simulated nodes, and compares its verdict with what the
  * simulator knows. It only observes: it draws no random number and schedules no event.
  */
+
+import { parseStatus } from '../../../admin/status.ts';
 import { type ClusterHealth, diagnose } from '../../../health/diagnose.ts';
 import { FINDING_CAUSES, type FindingCause, needsAction } from '../../../health/finding-causes.ts';
 import { buildClusterReport, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
-import { parseStatus } from '../../../admin/status.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { NetworkConditions } from '../../network/network-conditions.ts';

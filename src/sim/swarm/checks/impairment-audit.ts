@@ -5,8 +5,8 @@
  */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
-import { ANY_NODE, ImpairedAvailability } from '../../invariants/service/impaired-availability.ts';
 import type { BoundedMajority, ElectionState } from '../../invariants/service/impaired-availability.ts';
+import { ANY_NODE, ImpairedAvailability } from '../../invariants/service/impaired-availability.ts';
 import {
   checkAbandonedLease,
   checkRegisteredKey,
@@ -17,10 +17,10 @@ import type { RandomSource } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LeaseProber, REGISTERED_KEY } from '../../workload/lease-prober.ts';
 import { Prober } from '../../workload/prober.ts';
-import { getQuery } from '../../workload/requests/keys.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
-import { ClientHost, simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import type { ClientContext } from '../../workload/recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from '../../workload/recording/simulated-client.ts';
+import { getQuery } from '../../workload/requests/keys.ts';
 
 /** What the audit counts. A slow majority is a bounded majority in which at least one disk is slow or stalls. */
 export const IMPAIRMENT_EVENTS = [

@@ -2,11 +2,11 @@
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { CommittedArchive } from './committed-archive.ts';
-import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 
 /**
  * The time allowed for a node to join as a voter. It covers three delays:

@@ -1,12 +1,12 @@
 /** The checks of a run with zones that need its nodes: the ages that they report, and where votes and leader end up. */
 import type { Membership } from '../../../raft/contract/membership.ts';
+import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 import { formatZoneCounts } from '../../../wire/names/zones.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { countVoters } from '../../invariants/service/voter-placement-invariant.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { CommittedArchive } from './committed-archive.ts';
-import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 
 /** A replica must have been connected for 10 s. Without a placement, learners are promoted one after another. */
 const VOTERS_WITHIN_MS = 30_000;

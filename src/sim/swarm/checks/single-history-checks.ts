@@ -10,6 +10,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import { Invariants } from '../../invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts';
+import { ClaimedRegistrations } from '../../invariants/service/claimed-registrations.ts';
 import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
 import { VoterPlacementInvariant } from '../../invariants/service/voter-placement-invariant.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
@@ -19,8 +20,7 @@ import { maxClockLossMs } from '../plan/clock-drift.ts';
 import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { CommittedArchive } from './committed-archive.ts';
-import { type FaultFreePeriod, type FinalStats, runFinalChecks, type RunRecord } from './final-checks.ts';
-import { ClaimedRegistrations } from '../../invariants/service/claimed-registrations.ts';
+import { type FaultFreePeriod, type FinalStats, type RunRecord, runFinalChecks } from './final-checks.ts';
 
 export type FaultToleranceState =
   | { readonly type: 'intact majority' | 'no majority' }

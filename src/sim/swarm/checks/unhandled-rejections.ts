@@ -2,9 +2,10 @@
  * Calls `run`, and fails the simulation on any unhandled promise rejection, which would crash a real Node.js process.
  * The rejection handler is global, so a process can run only one simulation at a time.
  */
-import type { Kernel } from '../../kernel/kernel.ts';
-import { InvariantViolation } from '../../invariants/model/invariant.ts';
+
 import { isError } from '../../../wire/thrown.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
 
 export async function failOnUnhandledRejection<T>(kernel: Kernel, run: () => Promise<T>): Promise<T> {
   const stray = (reason: unknown): void => {

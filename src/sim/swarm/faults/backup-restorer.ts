@@ -2,8 +2,9 @@
  * Saves backups and restores them with the product's code (server/restore/backups/restored-directories.ts). A backup is the
  * committed log up to some index; replaying it gives the state that `quorate snapshot save` would have written.
  */
-import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
+
 import type { StateLimits } from '../../../kv/cost/limits.ts';
+import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
 import type { Entry, Membership } from '../../../raft/index.ts';
 import {
   type RestoredCluster,
@@ -13,14 +14,14 @@ import { type DataDirectory, openDataDirectory } from '../../../storage/index.ts
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { type DiskImage, SimulatedDisk } from '../../disk/index.ts';
-import type { RandomSource } from '../../kernel/random.ts';
 import { RestoreInvariants } from '../../invariants/histories/restored-clusters.ts';
+import type { RandomSource } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { LeaseHolderContext } from '../../workload/lease-holder.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
 import {
-  ClientHost,
   type ClientContext,
+  ClientHost,
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
 import {

@@ -4,8 +4,8 @@
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
-import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /**
  * The error codes with which a node fails to open its data directory. They fail the run unless the simulator has

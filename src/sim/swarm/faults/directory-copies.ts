@@ -7,11 +7,11 @@
  */
 import type { MemberId, Message, Term } from '../../../raft/index.ts';
 import { votersOf } from '../../../raft/members/quorum.ts';
-import { decodeStateRecord } from '../../../storage/log/log-records.ts';
 import {
   decodePeerWriteCounts,
   PEER_WRITE_COUNTS_FILE,
 } from '../../../storage/directory/peer-write-counts.ts';
+import { decodeStateRecord } from '../../../storage/log/log-records.ts';
 import { memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { type DiskImage, readIdentity } from '../../disk/index.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';

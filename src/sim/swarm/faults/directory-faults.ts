@@ -4,7 +4,7 @@ import type { Corruption, DiskImage } from '../../disk/index.ts';
 import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
 import type { ActiveFault } from './active-fault.ts';
-import { type DirectoryCopies, copyDirectories, readMemberId, readWriteCount } from './directory-copies.ts';
+import { copyDirectories, type DirectoryCopies, readMemberId, readWriteCount } from './directory-copies.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
 type SpecOfKind<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K }>;

@@ -1,24 +1,24 @@
 /** The fault injector. Starts and ends the scheduled faults of a run, and counts the faults that took effect. */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
+import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
 import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';
+import * as effects from '../plan/fault-effects.ts';
+import { duplicateRate, responseLossPercent } from '../plan/fault-effects.ts';
+import type { FaultKind, FaultSpec, FaultTarget, ScheduledFault, StallCycle } from '../plan/faults.ts';
+import type { HostNames } from '../plan/link-faults.ts';
+import { blockedLinks, delayedLinks, hostsInZone } from '../plan/link-faults.ts';
 import type { ActiveFault } from './active-fault.ts';
+import { DirectoryFaults } from './directory-faults.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import {
   afterDiskSteps,
-  interruptSnapshotTransfers,
-  retryMemberChange,
-  keepRequestingPlacement,
   crashInTruncation,
+  interruptSnapshotTransfers,
+  keepRequestingPlacement,
   onCorruptionTrigger,
+  retryMemberChange,
 } from './triggered-faults.ts';
-import { DirectoryFaults } from './directory-faults.ts';
-import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget, StallCycle } from '../plan/faults.ts';
-import * as effects from '../plan/fault-effects.ts';
-import type { FaultTargets } from './fault-targets.ts';
-import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
-import { blockedLinks, delayedLinks, hostsInZone } from '../plan/link-faults.ts';
-import type { HostNames } from '../plan/link-faults.ts';
-import { responseLossPercent, duplicateRate } from '../plan/fault-effects.ts';
 
 /**
  * The longest time from the start of a graceful stop until the node runs again. It covers 3 s for the clients to

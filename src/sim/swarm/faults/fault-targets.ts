@@ -5,12 +5,12 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import type { Network } from '../../network/network.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { HostNames } from '../plan/link-faults.ts';
-import type { CorruptNodes } from './corrupt-nodes.ts';
-import type { InitOperator } from './init-operator.ts';
 import type { FaultSpec } from '../plan/faults.ts';
+import type { HostNames } from '../plan/link-faults.ts';
 import type { ActiveFault } from './active-fault.ts';
 import type { BackupRestorer } from './backup-restorer.ts';
+import type { CorruptNodes } from './corrupt-nodes.ts';
+import type { InitOperator } from './init-operator.ts';
 
 export interface FaultTargets {
   readonly kernel: Kernel;

@@ -6,8 +6,8 @@
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
-import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /**

@@ -2,8 +2,9 @@
  * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function here sets up
  * one fault and returns one or more functions that cancel it.
  */
-import { membersOf } from '../../../raft/members/quorum.ts';
+
 import type { Membership, Placement } from '../../../raft/contract/membership.ts';
+import { membersOf } from '../../../raft/members/quorum.ts';
 import { isChangeApplied } from '../../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';

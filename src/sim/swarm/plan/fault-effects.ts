@@ -1,7 +1,7 @@
 /** Functions that describe what a fault does: which nodes, disks and client responses it affects, and for how long. */
 import { type DiskFaults, HEALTHY_DISK } from '../../disk/index.ts';
 import type { DuplicateRate } from '../../network/network-conditions.ts';
-import type { ScheduledFault, FaultSpec } from './faults.ts';
+import type { FaultSpec, ScheduledFault } from './faults.ts';
 
 /** Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the latest. */
 export function waitsForEvent(spec: FaultSpec): boolean {

@@ -5,9 +5,9 @@
  */
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
+import type { FaultKind, ScheduledFault } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
-import type { ScheduledFault, FaultKind } from './faults.ts';
-import type { RunPlan, FaultRound } from './plan.ts';
+import type { FaultRound, RunPlan } from './plan.ts';
 
 export const EXTRA_FAULT_KINDS: readonly FaultKind[] = [
   'lying disk',

@@ -1,8 +1,9 @@
 /** Generates one fault of a given kind, with random parameters. */
-import type { RandomStream } from '../../kernel/random.ts';
+
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+import type { FaultKind, FaultSpec, FaultTarget } from './faults.ts';
 import { SPARE_NODE_COUNT } from './faults.ts';
-import type { FaultSpec, FaultKind, FaultTarget } from './faults.ts';
 
 /** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
 export const NEXT_FEATURE_LEVEL = FEATURE_LEVELS.max + 1;

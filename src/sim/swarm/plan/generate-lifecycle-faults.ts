@@ -3,9 +3,9 @@
  * restores and access rules. Like the kinds in generate-extra-faults.ts, each kind has its own random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
-import { generateFaultSpec } from './generate-fault.ts';
+import type { FaultKind, ScheduledFault } from './faults.ts';
 import { SPARE_NODE_COUNT } from './faults.ts';
-import type { ScheduledFault, FaultKind } from './faults.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultRound } from './plan.ts';
 
 /** The percentage of seeds that get each kind. */

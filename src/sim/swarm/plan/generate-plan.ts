@@ -2,30 +2,31 @@
  * Generates a run's plan (its cluster, load and faults) from a seed. Each seed enables only a random subset of the
  * fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
  */
-import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
+
 import type { StateLimits } from '../../../kv/cost/limits.ts';
+import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
-import { RandomSource } from '../../kernel/random.ts';
 import type { RandomStream } from '../../kernel/random.ts';
+import { RandomSource } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED_READ_LEVELS } from '../../workload/requests/read-levels.ts';
-import { withMinorityOutage } from './minority-outage.ts';
-import { generateLifecycleFaults, LIFECYCLE_FAULT_KINDS } from './generate-lifecycle-faults.ts';
-import { generateFloodSettings, generateExtraFaults, EXTRA_FAULT_KINDS } from './generate-extra-faults.ts';
-import { generateImpairments } from './generate-impairments.ts';
+import type { FaultKind, ScheduledFault } from './faults.ts';
+import { FAULT_KINDS, SPARE_NODE_COUNT } from './faults.ts';
+import { EXTRA_FAULT_KINDS, generateExtraFaults, generateFloodSettings } from './generate-extra-faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
+import { generateImpairments } from './generate-impairments.ts';
+import { generateLifecycleFaults, LIFECYCLE_FAULT_KINDS } from './generate-lifecycle-faults.ts';
 import {
+  buildZoneLayout,
   generateZoneFaults,
   generateZones,
   scaleReplicationWindow,
   ZONE_FAULT_KINDS,
-  buildZoneLayout,
 } from './generate-zones.ts';
-import { FAULT_KINDS, SPARE_NODE_COUNT } from './faults.ts';
-import type { ScheduledFault, FaultKind } from './faults.ts';
 import { generateHeavyLoad, HEAVY_LOAD_FAULT_KINDS, NO_HEAVY_LOAD } from './heavy-load.ts';
-import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
+import { withMinorityOutage } from './minority-outage.ts';
+import type { FaultRound, RaftTiming, RunPlan } from './plan.ts';
 
 export interface PlanOptions {
   /** The initial number of nodes. @default 1, 3 or 5, chosen at random; with zones 1 or 4 to 6 */

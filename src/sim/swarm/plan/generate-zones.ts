@@ -4,8 +4,8 @@
  */
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
-import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultRound, RunPlan, ZoneLayout } from './plan.ts';
 
 export const ZONE_FAULT_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement', 'recover'];

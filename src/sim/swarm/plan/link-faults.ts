@@ -1,5 +1,5 @@
 /** Calculates which directed links between hosts a network fault blocks or slows down. */
-import type { DirectedLink, HostName, DelayedLink } from '../../network/network-conditions.ts';
+import type { DelayedLink, DirectedLink, HostName } from '../../network/network-conditions.ts';
 import type { FaultSpec } from './faults.ts';
 
 export interface HostNames {

@@ -4,10 +4,10 @@
  * produce one often. Half of the runs get this period, at the end of one of their fault phases.
  */
 import type { RandomStream } from '../../kernel/random.ts';
-import { generateFaultSpec } from './generate-fault.ts';
-import type { ScheduledFault, FaultKind } from './faults.ts';
 import { waitsForEvent } from './fault-effects.ts';
-import type { RunPlan, FaultRound } from './plan.ts';
+import type { FaultKind, ScheduledFault } from './faults.ts';
+import { generateFaultSpec } from './generate-fault.ts';
+import type { FaultRound, RunPlan } from './plan.ts';
 
 const OUTAGE_KINDS: readonly FaultKind[] = [
   'crash',

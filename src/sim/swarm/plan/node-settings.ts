@@ -1,10 +1,10 @@
 /** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`RunPlan`). */
 import { type NodeSettings, PLAIN_KEYS } from '../../../server/config/settings.ts';
 import { UserSettings } from '../../../server/config/sources.ts';
-import type { HostNames } from './link-faults.ts';
-import { DISK_RESERVE_BYTES } from './heavy-load.ts';
-import type { RunPlan } from './plan.ts';
 import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
+import { DISK_RESERVE_BYTES } from './heavy-load.ts';
+import type { HostNames } from './link-faults.ts';
+import type { RunPlan } from './plan.ts';
 
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;

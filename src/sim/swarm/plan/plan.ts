@@ -1,7 +1,7 @@
 /** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
 import type { StateLimits } from '../../../kv/cost/limits.ts';
-import type { NodeLimits } from '../../../server/config/settings.ts';
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
+import type { NodeLimits } from '../../../server/config/settings.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { ScheduledFault } from './faults.ts';

@@ -11,8 +11,8 @@ import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import {
   type CommandLine,
   type CommandOutcome,
-  type RecoverCommandDeps,
   RecoverCommand,
+  type RecoverCommandDeps,
   sleep,
 } from './recover-command.ts';
 

@@ -1,15 +1,16 @@
 /** One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is killed. */
-import type { RecoveryAssessment } from '../../../server/restore/recovery/assessment.ts';
-import { recover, type RecoveryDeps } from '../../../server/restore/recovery/procedure.ts';
-import { parseRecoveryRequest, type RecoveryRequest } from '../../../server/restore/recovery/steps.ts';
+
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
+import type { RecoveryAssessment } from '../../../server/restore/recovery/assessment.ts';
+import { type RecoveryDeps, recover } from '../../../server/restore/recovery/procedure.ts';
+import { parseRecoveryRequest, type RecoveryRequest } from '../../../server/restore/recovery/steps.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
-import { type ReachableMajorityDeps, ReachableMajority } from './reachable-majority.ts';
+import { ReachableMajority, type ReachableMajorityDeps } from './reachable-majority.ts';
 import type { BootstrapRequestContext, RecoveryInvariants } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;

@@ -22,9 +22,9 @@ import type { RunPlan } from '../plan/plan.ts';
 import { ChaosOperator } from './chaos-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopyTracker } from './last-copy-tracker.ts';
+import { RECONVERGENCE_INVARIANT, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
 import { NO_FAILBACK_INVARIANT, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
-import { RECONVERGENCE_INVARIANT, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
 
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [

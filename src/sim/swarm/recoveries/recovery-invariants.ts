@@ -1,12 +1,13 @@
 /** The invariants of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
+
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
 import type { FailoverRecord } from '../../../server/runtime/events/failover-recorder.ts';
-import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
-  RestoreInvariants,
   REVISIONS_INCREASE_AFTER_RESTORE,
+  RestoreInvariants,
 } from '../../invariants/histories/restored-clusters.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { checkBlackBox } from '../../linearizability/black-box.ts';

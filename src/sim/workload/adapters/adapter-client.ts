@@ -6,15 +6,15 @@ import { isMetadata } from '../../../ops/queries.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { ClientLoop } from '../recording/client-loop.ts';
 import { CallRecorder, type HistorySink } from '../recording/call-recorder.ts';
+import { ClientLoop } from '../recording/client-loop.ts';
 import type { ClientTiming } from '../recording/random-client.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
-import { withRandomReadLevel } from '../requests/read-levels.ts';
 import { ClientObservedState } from '../requests/client-observed-state.ts';
 import { generateOperation } from '../requests/operations.ts';
-import { TIMEOUT_GRACE_MS, NodeCaller } from './node-caller.ts';
-import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
+import { withRandomReadLevel } from '../requests/read-levels.ts';
+import { NodeCaller, TIMEOUT_GRACE_MS } from './node-caller.ts';
+import type { ProtocolRequest, ProtocolTranslator } from './protocol.ts';
 
 interface AdapterClientParts {
   readonly name: string;

@@ -4,15 +4,15 @@
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { CallContext } from '../../../etcd/contract/call-context.ts';
+import { CallWriteTracker } from '../../../etcd/contract/call-write-tracker.ts';
 import { ETCD_ERRORS, NotAppliedError, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
+import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
 import { LENGTH_PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
 import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
-import { CallWriteTracker } from '../../../etcd/contract/call-write-tracker.ts';
-import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
 import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
-import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
+import type { MessageType, PartialMessage } from '../../../etcd/protobuf/message.ts';
 import type { EncodedPart } from '../../../etcd/protobuf/streamed.ts';
 import type { Json } from '../../../etcd/protobuf/types.ts';
 import * as schema from '../../../etcd/schema/kv.ts';
@@ -25,18 +25,18 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 import { type ErrorCode, type Outcome, QuorateError } from '../../../wire/errors.ts';
+import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 import {
   type IncomingRequest,
-  type ProtocolTranslator,
   type ProtocolRequest,
+  type ProtocolTranslator,
   toReadResponse,
   toWriteResponse,
 } from './protocol.ts';
-import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
-import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 type Encoding = 'grpc' | 'json';
 

@@ -1,5 +1,6 @@
 /** Expresses requests as paths and parameters of `/v1/kv`, and reads the headers and bodies of the responses. */
 import { EventEmitter } from 'node:events';
+
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type {
   Bytes,
@@ -16,8 +17,8 @@ import { bytes } from '../requests/keys.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 import {
   type IncomingRequest,
-  type ProtocolTranslator,
   type ProtocolRequest,
+  type ProtocolTranslator,
   toReadResponse,
   toWriteResponse,
 } from './protocol.ts';

@@ -8,19 +8,20 @@
  *        └─► outcome unknown ──► ask the cluster ──► recorded as applied, with its response, or as never applied
  *                                                └─► no response in time: recorded as unknown
  */
-import type { EngineDriver } from '../../../client/requests/driver.ts';
-import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+
 import { resolvePayload } from '../../../client/engine/rules/request-payload.ts';
+import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type { EngineDriver } from '../../../client/requests/driver.ts';
 import { parseWriteId } from '../../../client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../ops/queries.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { readLevelName } from '../../../wire/messages/read-level.ts';
-import { isBytes } from '../../../wire/bytes/is-bytes.ts';
-import type { Kernel } from '../../kernel/kernel.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 

@@ -1,10 +1,11 @@
 /** Helpers for simulated clients: sleeping in virtual time, and sending requests that the history does not record. */
-import type { EngineDriver } from '../../../client/requests/driver.ts';
+
+import type { RequestPayload } from '../../../client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type { EngineDriver } from '../../../client/requests/driver.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import type { RequestPayload } from '../../../client/engine/rules/request-payload.ts';
 
 export const CALL_TIMEOUT_MS = 3_000;
 

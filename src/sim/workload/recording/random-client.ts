@@ -1,15 +1,16 @@
 /** A client that sends random requests, one at a time, on the small set of keys that all clients share. */
-import { isMetadata } from '../../../ops/queries.ts';
-import type { EngineDriver } from '../../../client/requests/driver.ts';
+
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type { EngineDriver } from '../../../client/requests/driver.ts';
+import { isMetadata } from '../../../ops/queries.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { withRandomReadLevel } from '../requests/read-levels.ts';
 import { ClientObservedState } from '../requests/client-observed-state.ts';
-import { generateOperation } from '../requests/operations.ts';
 import type { RequestMix } from '../requests/operations.ts';
-import { CallRecorder } from './call-recorder.ts';
+import { generateOperation } from '../requests/operations.ts';
+import { withRandomReadLevel } from '../requests/read-levels.ts';
 import type { HistorySink } from './call-recorder.ts';
+import { CallRecorder } from './call-recorder.ts';
 
 export interface ClientTiming {
   /** The longest time between a response and the next request. */

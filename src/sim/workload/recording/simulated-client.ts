@@ -3,15 +3,15 @@
  * but its connections do.
  */
 import { EngineDriver } from '../../../client/requests/driver.ts';
-import type { Platform, ClientSocket, SocketEvents } from '../../../client/requests/platform.ts';
-import { addressPrincipal } from '../../../wire/names/principals.ts';
-import { parseEndpoint } from '../../../wire/names/endpoints.ts';
-import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import type { ClientSocket, Platform, SocketEvents } from '../../../client/requests/platform.ts';
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
+import { parseEndpoint } from '../../../wire/names/endpoints.ts';
+import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import type { Network } from '../../network/network.ts';
 import type { HostProcess } from '../../network/host-process.ts';
+import type { Network } from '../../network/network.ts';
 import type { SimulatedSocket } from '../../network/simulated-socket.ts';
 
 export interface ClientContext {

@@ -5,8 +5,8 @@
 import type {
   Failure,
   KvRecord,
-  QueryResult,
   OperationResponse,
+  QueryResult,
   Revision,
 } from '../../../kv/contract/operation-and-query-types.ts';
 

@@ -5,8 +5,8 @@ import type {
   Revision,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { generateGet, generateScan } from './keys.ts';
 import type { KnownState } from './client-observed-state.ts';
+import { generateGet, generateScan } from './keys.ts';
 
 /**
  * Limits on how many revisions a historical read goes back; each read picks one limit at random. The large limit makes

@@ -13,12 +13,12 @@ import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
-import { generateRandomTxn } from './random-transaction.ts';
-import { randomCounterKey, generateGet, generateScan, getQuery, randomRegisterKey } from './keys.ts';
 import type { KnownState } from './client-observed-state.ts';
 import { generateCompact, generateHistoricalRead } from './historical-reads.ts';
+import { generateGet, generateScan, getQuery, randomCounterKey, randomRegisterKey } from './keys.ts';
+import { generateRandomTxn } from './random-transaction.ts';
 import { generateReadTxn, generateTxn } from './transactions.ts';
-import { pickWeighted, createWriteSource } from './writes.ts';
+import { createWriteSource, pickWeighted } from './writes.ts';
 
 export type WorkloadRequest =
   | { readonly type: 'write'; readonly operation: Operation }

@@ -12,12 +12,12 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
-import { randomWorkloadKey, randomRange, bytes, generateGet, generateScan, singleKey } from './keys.ts';
+import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { KnownState } from './client-observed-state.ts';
 import { generateHistoricalRead } from './historical-reads.ts';
-import { pickWeighted, createWriteSource } from './writes.ts';
+import { bytes, generateGet, generateScan, randomRange, randomWorkloadKey, singleKey } from './keys.ts';
+import { createWriteSource, pickWeighted } from './writes.ts';
 
 const MAX_DEPTH = 3;
 const OPERATORS = ['=', '!=', '<', '>'] as const;

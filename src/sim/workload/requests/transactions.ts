@@ -13,8 +13,8 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { bytes, getQuery, singleKey, SET_KEY_RANGE } from './keys.ts';
 import type { KnownState } from './client-observed-state.ts';
+import { bytes, getQuery, SET_KEY_RANGE, singleKey } from './keys.ts';
 
 export function generateTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const kind = draws.below(3);

@@ -2,16 +2,16 @@
 import type { Bytes, Condition } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
+import type { KnownState } from './client-observed-state.ts';
 import {
-  randomWorkloadKey,
-  randomRange,
   bytes,
   randomCounterKey,
-  randomSetKey,
+  randomRange,
   randomRegisterKey,
+  randomSetKey,
+  randomWorkloadKey,
   SET_KEY_RANGE,
 } from './keys.ts';
-import type { KnownState } from './client-observed-state.ts';
 
 const KEYS = {
   register: randomRegisterKey,

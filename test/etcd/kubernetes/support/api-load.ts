@@ -1,6 +1,5 @@
 /** Writers that create, change and delete ConfigMaps, and one watch that must report every change. */
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { expect } from 'vitest';
 
 import { waitFor } from '../../../support/harness/wait-for.mjs';

@@ -4,9 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
+import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { CACHE } from '../../../support/programs/cache-directory.mjs';
 import { KUBERNETES } from '../../../support/programs/conda-programs.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { Api } from './api.ts';
 import { flags, type Network } from './network.ts';
 import type { Store } from './store.ts';

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
 import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { CONTEXT, type ControlPlane, WAIT_TIMEOUT_MS, programOf } from './control-plane.ts';
+import { CONTEXT, type ControlPlane, programOf, WAIT_TIMEOUT_MS } from './control-plane.ts';
 import { SANDBOX_IMAGE, writeImages } from './images.ts';
 import type { Host, Network } from './network.ts';
 

@@ -4,7 +4,6 @@
  */
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
-
 import { afterAll, beforeAll, beforeEach, onTestFailed } from 'vitest';
 
 import { type CommandOptions, run } from '../../../support/engine/command.mjs';

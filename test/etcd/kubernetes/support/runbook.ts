@@ -1,7 +1,6 @@
 /** Runs the commands of docs/operate/kubernetes.md as an administrator would. */
 import { copyFile, mkdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
-
 import { expect } from 'vitest';
 
 import { linesOf } from '../../../support/engine/command.mjs';
@@ -9,7 +8,7 @@ import { MAIN } from '../../../support/harness/local-node.mjs';
 import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { HELM, provideFromConda } from '../../../support/programs/conda-programs.mjs';
-import { type ControlPlane, WAIT_TIMEOUT_MS, programOf } from './control-plane.ts';
+import { type ControlPlane, programOf, WAIT_TIMEOUT_MS } from './control-plane.ts';
 import type { Network } from './network.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../..');

@@ -3,7 +3,6 @@
  * one line of JSON with its totals after each round.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { connect } from 'quorate';
 
 const PAUSE_MS = 100;

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { run } from '../../../support/engine/command.mjs';
 import { MAIN } from '../../../support/harness/local-node.mjs';
 import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../../../support/programs/newest-etcd.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { etcdToCompareAccess, newestEtcdctl } from '../../../support/programs/newest-etcd.mjs';
 import { flags, type Host, type Network } from './network.ts';
 
 export type StoreKind = 'quorate' | 'etcd';

@@ -12,10 +12,10 @@ import path from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { connect } from '../../../../src/client/index.ts';
 import { PACKAGE_VERSION } from '../../../../src/server/runtime/host/package-files.ts';
+import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
 import { readText } from '../../../tidy/repository.ts';
 import { blocksOf, codeBelow } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';

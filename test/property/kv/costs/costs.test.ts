@@ -17,12 +17,12 @@ import { SPECS } from '../../../../src/ops/index.ts';
 import { responseBytes } from '../../../../src/ops/response-size.ts';
 import { encodeChunks } from '../../../../src/server/maintenance/snapshots/chunks.ts';
 import { encodeServerMessages } from '../../../../src/wire/messages/client-codec.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { StateRowReader } from '../../../../src/wire/snapshots/state-codec.ts';
 import { PAGE, request } from '../../../unit/kv/store.ts';
 import { costlyRequests } from './requests.ts';
 import { apply, build, LIMITS, STORES, USER } from './stores.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 /** Their largest responses together are more than all sessions may hold. */
 const SESSIONS = 6;

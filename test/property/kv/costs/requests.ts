@@ -16,12 +16,12 @@ import { type FieldTypes, isWrite, SPECS } from '../../../../src/ops/index.ts';
 import { checkQuery, checkWriteRequest } from '../../../../src/server/access/authorization/request-checks.ts';
 import { MAX_TTL_MS } from '../../../../src/wire/defaults.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { isReadOnly } from '../../../../src/wire/operations/txn-check.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { bytes, SCAN } from '../../../unit/kv/store.ts';
 import { EARLY_REVISION, ID, LARGEST_VALUE, type LargeStore, QUEUE, RANGE, times } from './stores.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const HIGHEST = Number.MAX_SAFE_INTEGER;
 const SMALL = bytes('1');

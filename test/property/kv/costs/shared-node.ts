@@ -1,6 +1,6 @@
 import type { KvRecord, Operation } from '../../../../src/kv/index.ts';
 import { ALL, put, SCAN } from '../../../unit/kv/store.ts';
-import { LoopFixture, DEFAULT_STEPS_PER_TURN, write } from '../../../unit/server/loop/loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, LoopFixture, write } from '../../../unit/server/loop/loop-fixture.ts';
 
 const BYSTANDER = 2;
 const PROBE_ID = 1_000_000;

@@ -7,9 +7,9 @@ import {
   type OperationResponse,
   type StateMachine,
 } from '../../../../src/kv/index.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { applyRules } from '../../../support/access-rules.ts';
 import { between, bytes, compact, remove, request } from '../../../unit/kv/store.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 /** An eighth of the sessions and of their bytes, so that few requests fill them. Each has the usual reserve. */
 export const LIMITS = {

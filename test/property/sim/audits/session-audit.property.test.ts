@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { auditSessions } from '../../../../src/sim/audits/session-audit.ts';
 import { runs } from '../../../support/runs.ts';
 

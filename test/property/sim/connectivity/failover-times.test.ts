@@ -4,11 +4,11 @@
  */
 import { describe, expect, test } from 'vitest';
 
-import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
+import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
-import { LinkedCluster } from './linked-cluster.ts';
 import { runs } from '../../../support/runs.ts';
+import { LinkedCluster } from './linked-cluster.ts';
 
 const E_MS = 600;
 const PREMISES = {

@@ -4,33 +4,33 @@
  */
 import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/state/open-watch.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
-import type { HistoryRetention } from '../../../../src/kv/history/compaction.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import type { HistoryRetention } from '../../../../src/kv/history/compaction.ts';
+import type { ScrubSchedule } from '../../../../src/server/runtime/host/node-host.ts';
 import { HEALTHY_DISK, type LatencyRange } from '../../../../src/sim/disk/index.ts';
+import { Invariants } from '../../../../src/sim/invariants/all-invariants.ts';
+import { InvariantViolation, type Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
-import { Invariants } from '../../../../src/sim/invariants/all-invariants.ts';
-import { InvariantViolation, type Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
 import { Network } from '../../../../src/sim/network/network.ts';
-import { NetworkConditions, type DirectedLink } from '../../../../src/sim/network/network-conditions.ts';
-import { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
+import { type DirectedLink, NetworkConditions } from '../../../../src/sim/network/network-conditions.ts';
 import type { SimulationContext } from '../../../../src/sim/node/simulated-node.ts';
+import { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { CommittedArchive } from '../../../../src/sim/swarm/checks/committed-archive.ts';
 import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
-import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from '../../../../src/sim/swarm/plan/node-settings.ts';
+import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
 import { createClients } from '../../../../src/sim/workload/all-clients.ts';
 import type { HistorySink } from '../../../../src/sim/workload/recording/call-recorder.ts';
 import { ClientHost, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
-import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
+import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { allLinks, link } from '../../../support/connectivity.ts';
 import type { Links } from '../../../support/connectivity.ts';
-import type { ScrubSchedule } from '../../../../src/server/runtime/host/node-host.ts';
+import { allLinks, link } from '../../../support/connectivity.ts';
 
 export const E_MS = 300;
 export const TIMING: RaftTiming = {

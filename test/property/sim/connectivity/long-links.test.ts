@@ -4,6 +4,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+
 import { LinkedCluster } from './linked-cluster.ts';
 
 const PREMISES = {

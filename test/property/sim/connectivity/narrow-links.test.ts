@@ -4,6 +4,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+
 import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 

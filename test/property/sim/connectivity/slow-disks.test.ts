@@ -3,6 +3,7 @@
  * @module-tag long
  */
 import { describe, expect, test } from 'vitest';
+
 import type { LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 

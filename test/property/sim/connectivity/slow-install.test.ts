@@ -4,6 +4,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+
 import { HEALTHY_DISK } from '../../../../src/sim/disk/index.ts';
 import { allLinks } from '../../../support/connectivity.ts';
 import { LinkedCluster } from './linked-cluster.ts';

@@ -3,9 +3,10 @@
  * failed leaders (Omni-Paxos).
  */
 import { describe, expect, test } from 'vitest';
+
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { allLinks, hasHub, linksByBits, star } from '../../../support/connectivity.ts';
 import type { Links } from '../../../support/connectivity.ts';
+import { allLinks, hasHub, linksByBits, star } from '../../../support/connectivity.ts';
 import { E_MS, LinkedCluster } from './linked-cluster.ts';
 
 const WORKING_MS = 4 * E_MS;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { type DiskImage, SimulatedDisk } from '../../../../src/sim/disk/index.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';

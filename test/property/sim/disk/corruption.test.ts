@@ -1,14 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
 import type {
   Corruption,
+  DiskFaultKind,
   DiskFaults,
   DiskWriteStage,
-  DiskFaultKind,
 } from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
-import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
+import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { SnapshotFixture } from './snapshot-fixture.ts';
 import { StorageFixture } from './storage-fixture.ts';
 

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+
 import { type DiskChange, DiskImage } from '../../../../src/sim/disk/image.ts';
 import { UndoJournal } from '../../../../src/sim/disk/journal.ts';
 import { keyText, OrderedRecords } from '../../../../src/sim/disk/ordered-records.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { fetchSnapshot, idAt, makeSnapshot, snapshotAt } from '../../../unit/storage/snapshot-calls.ts';
 import { StorageFixture } from './storage-fixture.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { StorageFixture } from './storage-fixture.ts';
 

@@ -1,12 +1,12 @@
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import {
   type DiskWriteStage,
   type ProcessDisk,
-  type TerminationKind,
   SimulatedDisk,
+  type TerminationKind,
 } from '../../../../src/sim/disk/index.ts';
+import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
+import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
 import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
 import { MEMBERS, readWholeLog } from '../../../unit/storage/log-calls.ts';

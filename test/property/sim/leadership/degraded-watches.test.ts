@@ -1,5 +1,6 @@
 /** Watches leave a node whose disk is degraded or hangs, and still deliver every change once. */
 import { expect, test } from 'vitest';
+
 import { forEachSeed, ObservedCluster, setFsyncDelay } from './observed-cluster.ts';
 
 /** The revision of the first write; an empty store has revision 1. */

@@ -1,10 +1,11 @@
 /** A simulated cluster with the default timing, which records its leader changes and leadership transfers. */
 import { describe } from 'vitest';
+
 import { parsePlacement } from '../../../../src/server/cluster/placement/check-placement.ts';
 import type { TransferOutcome } from '../../../../src/server/runtime/contract/loop-types.ts';
+import { HEALTHY_DISK } from '../../../../src/sim/disk/index.ts';
 import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
-import { HEALTHY_DISK } from '../../../../src/sim/disk/index.ts';
 import { nodeNameOf } from '../../../../src/wire/names/member-id.ts';
 import { FRESH_SEED } from '../../../support/runs.ts';
 import { median } from '../../../support/trials/figures.mjs';

@@ -1,5 +1,6 @@
 /** A node that has stored the whole log, but is still applying it, leads only if no ready node can. */
 import { expect, test } from 'vitest';
+
 import { forEachSeed, ObservedCluster, REPLAY_MS } from './observed-cluster.ts';
 
 /** Starts a cluster in which all followers are replaying, except the last one, which would lose a tie. */

@@ -1,5 +1,6 @@
 /** Leadership leaves a node with a slow disk, but only if another leader would be faster. */
 import { describe, expect, test } from 'vitest';
+
 import { forEachSeed, ObservedCluster, setFsyncDelay } from './observed-cluster.ts';
 
 const LONG = { tags: ['long'] };

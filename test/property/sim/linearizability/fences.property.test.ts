@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
+import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import { fencedExecution, unknownOutcomeFenceExecution } from '../../../support/histories/execution.ts';
 import { runs } from '../../../support/runs.ts';
 

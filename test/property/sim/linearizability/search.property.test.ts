@@ -4,8 +4,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { registerModel, searchLinearization } from '../../../../src/sim/linearizability/index.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
+import { registerModel, searchLinearization } from '../../../../src/sim/linearizability/index.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
 import { isLinearizable } from '../../../support/histories/brute-force.ts';
 import { runs } from '../../../support/runs.ts';

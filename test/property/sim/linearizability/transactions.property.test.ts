@@ -4,17 +4,17 @@
  */
 import { describe, expect, test } from 'vitest';
 
-import { createStateMachine } from '../../../../src/kv/index.ts';
 import type {
   KvRecord,
   Operation,
   OperationResponse,
   StepResult,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import { createStateMachine } from '../../../../src/kv/index.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
-import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
-import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
+import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import { ClientObservedState } from '../../../../src/sim/workload/requests/client-observed-state.ts';
 import { generateOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';

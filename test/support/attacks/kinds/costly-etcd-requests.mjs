@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
-
 import { connect as connectToCluster } from 'quorate';
 
 import { withPrefix } from '../../etcd/grpc-frames.mjs';

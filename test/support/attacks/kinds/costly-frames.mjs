@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { pingRoundTrip, connectRaw, pack, uint } from '../raw-client.mjs';
+import { connectRaw, pack, pingRoundTrip, uint } from '../raw-client.mjs';
 
 const TIMEOUT_MS = 5_000;
 const REST_MS = 100;

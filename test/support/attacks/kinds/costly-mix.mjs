@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { costlyRequest } from '../costly-requests.mjs';
 import { Random } from '../../random.mjs';
+import { costlyRequest } from '../costly-requests.mjs';
 import { connectRaw } from '../raw-client.mjs';
 
 /** @type {typeof import('../../../../src/wire/messages/client-codec.ts')} */

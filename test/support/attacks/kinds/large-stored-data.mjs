@@ -1,5 +1,4 @@
 import { on } from 'node:events';
-
 import { connect } from 'quorate';
 
 import { frameOf } from '../many-writes.mjs';

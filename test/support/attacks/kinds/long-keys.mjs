@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { connect } from 'quorate';
 
 const KEY_BYTES = 4_000;

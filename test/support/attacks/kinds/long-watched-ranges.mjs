@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { pingRoundTrip, connectRaw, pack } from '../raw-client.mjs';
+import { connectRaw, pack, pingRoundTrip } from '../raw-client.mjs';
 
 const WATCHES = 1_024;
 /** The number of watches that fit into a frame. */

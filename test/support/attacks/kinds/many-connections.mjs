@@ -1,5 +1,5 @@
 import { frameOf } from '../many-writes.mjs';
-import { pingRoundTrip, connectRaw } from '../raw-client.mjs';
+import { connectRaw, pingRoundTrip } from '../raw-client.mjs';
 
 const VALUE = new Uint8Array(100);
 

@@ -4,8 +4,8 @@ import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { withPrefix } from '../../etcd/grpc-frames.mjs';
-import { corrupt, mutatedJson } from '../mutations.mjs';
 import { Random } from '../../random.mjs';
+import { corrupt, mutatedJson } from '../mutations.mjs';
 
 /** @type {Record<string, import('../../../../src/etcd/protobuf/message.ts').MessageType<unknown>>} */
 const TYPES = {};

@@ -1,11 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { WebSocket } from 'ws';
 
-import { mutatedFrame, mutatedRequest } from '../mutations.mjs';
 import { Random } from '../../random.mjs';
+import { mutatedFrame, mutatedRequest } from '../mutations.mjs';
 
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
 const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v5' };

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:http';
-
 import { connect } from 'quorate';
 
 const MIB = 1024 * 1024;

@@ -1,7 +1,6 @@
 import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { connect as connectToCluster } from 'quorate';
 
 const VALUE = new Uint8Array(1024 * 1024 - 1_024).fill(1);

@@ -1,6 +1,5 @@
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-
 import { connect as connectToCluster } from 'quorate';
 
 /** JSON needs six characters for each of these bytes. */

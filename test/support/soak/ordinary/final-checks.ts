@@ -1,13 +1,12 @@
 /** The end of the long run: the programs stop, the nodes agree, and the archive gives a new cluster the same data. */
 import path from 'node:path';
-
 import type { Db } from 'quorate';
 
 import { caughtUp, stateOf } from '../../agreement.ts';
 import { Cluster } from '../../harness/cluster.mjs';
 import type { SupervisedProcess } from '../../harness/supervised-process.mjs';
 import { waitFor } from '../../harness/wait-for.mjs';
-import { type Deployment, keysOf, WAIT_TIMEOUT_MS, quorate } from './deployment.ts';
+import { type Deployment, keysOf, quorate, WAIT_TIMEOUT_MS } from './deployment.ts';
 import type { Results } from './results.ts';
 
 export async function finalChecks(deployment: Deployment, results: Results): Promise<void> {

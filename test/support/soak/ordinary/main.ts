@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { withFaults } from '../../faults/with-faults.ts';
 import { Cluster } from '../../harness/cluster.mjs';
 import { ProcessGroup } from '../../harness/process-group.mjs';
-import { deploy, type Deployment } from './deployment.ts';
+import { type Deployment, deploy } from './deployment.ts';
 import { finalChecks } from './final-checks.ts';
 import { Results } from './results.ts';
 import { runRounds } from './rounds.ts';

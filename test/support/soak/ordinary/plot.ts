@@ -1,5 +1,5 @@
 /** Draws the samples of the long run as SVG: the nodes on the left, the programs on the right. */
-import { peakOf, type Point, RESOURCES, type Series } from './resources.ts';
+import { type Point, peakOf, RESOURCES, type Series } from './resources.ts';
 
 interface Plot {
   readonly title: string;

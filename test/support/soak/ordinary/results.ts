@@ -6,7 +6,7 @@ import type { SupervisedProcess } from '../../harness/supervised-process.mjs';
 import { table } from '../../trials/figures.mjs';
 import { plot } from './plot.ts';
 import type { ProgramMessage } from './programs/program.ts';
-import { evaluate, type Resource, RESOURCES, type Series } from './resources.ts';
+import { evaluate, RESOURCES, type Resource, type Series } from './resources.ts';
 
 export interface RunOptions {
   readonly seed: number;

@@ -5,7 +5,7 @@ import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import type { LocalNode } from '../../harness/local-node.mjs';
 import { waitFor } from '../../harness/wait-for.mjs';
 import { type FaultKind, faultOf, traceIn } from '../faults.ts';
-import { drawInjection, shuffled, type Injection } from '../plan.ts';
+import { drawInjection, type Injection, shuffled } from '../plan.ts';
 import { type Deployment, WAIT_TIMEOUT_MS } from './deployment.ts';
 import type { Results } from './results.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Entry } from '../../../../src/client/index.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
 
 async function nextOf(leaders: AsyncIterator<Entry, void>): Promise<string | undefined> {
   const { value } = await leaders.next();

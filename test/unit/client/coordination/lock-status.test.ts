@@ -1,11 +1,10 @@
 import { hostname } from 'node:os';
-
 import { expect, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../../src/client/connect.ts';
 import { connect, type Db } from '../../../../src/client/index.ts';
-import { waitForContenders } from '../../../support/wait-queues.ts';
 import { nodePlatform } from '../../../support/scenarios/node-platform.ts';
+import { waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 const SELF = `${hostname()} pid ${process.pid}`;

@@ -1,16 +1,15 @@
 import { once } from 'node:events';
-
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { decodeOperationWithAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { peekOperationType } from '../../../../src/wire/operations/header.ts';
+import { ignoreStalls } from '../../../support/ignore-stalls.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { failedResponse } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
-import { ignoreStalls } from '../../../support/ignore-stalls.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const WAIT_QUEUE = '~lock/jobs#';
 

@@ -4,7 +4,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
 import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
 import { mayGrowStore } from '../../../../src/server/maintenance/space/pressure-tracker.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };

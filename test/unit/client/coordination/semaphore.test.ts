@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type LockHandle } from '../../../../src/client/index.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 async function withStore(use: (db: Db) => Promise<void>): Promise<void> {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
 import { WaitDeadline } from '../../../../src/client/coordination/wait-deadline.ts';
-import { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { QuorateError } from '../../../../src/client/index.ts';
+import { EngineDriver } from '../../../../src/client/requests/driver.ts';
+import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
 
 test('an overload error that arrives late does not extend the waiting time of the caller', async () => {
   let now = 0;

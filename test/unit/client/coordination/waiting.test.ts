@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { inspect } from 'node:util';
-
 import { expect, test } from 'vitest';
 
 import { connect, type Db, json, type Leadership, QuorateError } from '../../../../src/client/index.ts';
-import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { failedResponse } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 

@@ -3,22 +3,21 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { request } from 'node:https';
-import { connect as connectPlain } from 'node:net';
 import type { Socket } from 'node:net';
+import { connect as connectPlain } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { Authenticator } from '../../../../src/server/access/authentication/authenticator.ts';
-import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
+import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
+import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import type { Logger } from '../../../../src/server/runtime/host/logger.ts';
-import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import { type TlsKeys, createPeerTlsContext } from '../../../../src/transport/sockets/tls-keys.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
+import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';

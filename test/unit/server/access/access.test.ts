@@ -1,36 +1,35 @@
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { Agent, request } from 'node:https';
-import type { RequestOptions } from 'node:https';
 import { get } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import { Agent, request } from 'node:https';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect } from '../../../../src/client/index.ts';
-import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
-import { ClientGate } from '../../../../src/server/protocols/client-gate.ts';
-import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
-import { ExpiryWarnings } from '../../../../src/server/access/certificates/expiry-warnings.ts';
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
-import { bindPorts } from '../../../../src/server/node/listeners.ts';
+import { ExpiryWarnings } from '../../../../src/server/access/certificates/expiry-warnings.ts';
+import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import { type TlsKeys, createPeerTlsContext } from '../../../../src/transport/sockets/tls-keys.ts';
+import { bindPorts } from '../../../../src/server/node/listeners.ts';
+import { ClientGate } from '../../../../src/server/protocols/client-gate.ts';
+import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
+import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
+import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
-import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { accessStateOf } from '../../../support/access-rules.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
+import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 import { ScriptedNode } from '../../client/scripted-node.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import { until } from '../../transport/test-node.ts';
-import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 

@@ -4,8 +4,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
+
 import { openAuditLog } from '../../../../src/server/access/audit/audit-log.ts';
+import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { readSettingsFile, resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { systemHost } from '../../../../src/server/node/system-host.ts';
 import { TestAuthority } from '../../../support/test-authority.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { MAX_LOGINS } from '../../../../src/kv/access/login-table.ts';
 import { StateRestorer } from '../../../../src/kv/restore.ts';
 import { LoginLifetimes } from '../../../../src/server/access/authentication/login-lifetimes.ts';

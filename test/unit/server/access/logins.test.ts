@@ -1,6 +1,13 @@
 import { expect, test } from 'vitest';
+
 import { type AccessRules, NO_RULES } from '../../../../src/kv/access/rules.ts';
-import type { LoginClient } from '../../../../src/server/runtime/host/listening.ts';
+import { MAX_CACHE_ENTRIES } from '../../../../src/server/access/authentication/credential-cache.ts';
+import {
+  HashQueue,
+  MAX_QUEUED_HASHES,
+  MAX_QUEUED_HASHES_PER_ADDRESS,
+  MAX_WAIT_MS,
+} from '../../../../src/server/access/authentication/hash-queue.ts';
 import { createLoginToken, LoginTokens } from '../../../../src/server/access/authentication/login-tokens.ts';
 import {
   ATTEMPT_INTERVAL_MS,
@@ -8,13 +15,7 @@ import {
   PasswordVerifier,
 } from '../../../../src/server/access/authentication/password-verifier.ts';
 import { derivePasswordKey } from '../../../../src/server/access/authentication/passwords.ts';
-import {
-  HashQueue,
-  MAX_WAIT_MS,
-  MAX_QUEUED_HASHES,
-  MAX_QUEUED_HASHES_PER_ADDRESS,
-} from '../../../../src/server/access/authentication/hash-queue.ts';
-import { MAX_CACHE_ENTRIES } from '../../../../src/server/access/authentication/credential-cache.ts';
+import type { LoginClient } from '../../../../src/server/runtime/host/listening.ts';
 
 const [key, otherKey] = await Promise.all([derivePasswordKey('secret'), derivePasswordKey('secret')]);
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type {
   Compare,
   KeyRange,
@@ -8,10 +9,10 @@ import type {
   ReadTxn,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { checkQuery, checkWriteRequest } from '../../../../src/server/access/authorization/request-checks.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { prependSessionAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
 

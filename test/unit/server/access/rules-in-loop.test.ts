@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { LoopFixture, increment, write } from '../loop/loop-fixture.ts';
+import { increment, LoopFixture, write } from '../loop/loop-fixture.ts';
 
 // The principal of connection 1 is `user:1`.
 const keys = [Uint8Array.of(1)];

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { AccessState } from '../../../../src/kv/access/access-state.ts';
 import { diffRules } from '../../../../src/kv/access/difference.ts';
 import { NO_RULES } from '../../../../src/kv/access/rules.ts';

@@ -1,17 +1,18 @@
 import { describe, expect, test } from 'vitest';
+
+import { MAX_EVENT_LOG_RECORDS } from '../../../../src/kv/event-log/event-log-table.ts';
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { PeerStatus } from '../../../../src/raft/status.ts';
 import {
-  MIN_DRILL_INTERVAL_MS,
-  type DrillTarget,
-  Drills,
   checkDrillPreconditions,
+  Drills,
+  type DrillTarget,
+  MIN_DRILL_INTERVAL_MS,
 } from '../../../../src/server/admin/drills.ts';
-import { MAX_EVENT_LOG_RECORDS } from '../../../../src/kv/event-log/event-log-table.ts';
-import { asMemberId } from '../../../../src/wire/names/member-id.ts';
-import { PAGE, Store, text } from '../../kv/store.ts';
 import type { FaultInjector } from '../../../../src/server/runtime/host/faults.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { machineClient } from '../../../support/machine-client.ts';
+import { PAGE, Store, text } from '../../kv/store.ts';
 
 type Status = Parameters<typeof checkDrillPreconditions>[0];
 

@@ -1,15 +1,16 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
+
+import type { NodeStatus } from '../../../../src/admin/status.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { createLeaderTasks } from '../../../../src/server/admin/call-route.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
+import { interruptionError } from '../../../../src/server/node/node-errors.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
-import type { NodeStatus } from '../../../../src/admin/status.ts';
+import { clientPort } from '../../../support/client-port.ts';
 import { nodeAdmin } from '../../../support/node-admin.ts';
 import { put } from '../../kv/store.ts';
-import { interruptionError } from '../../../../src/server/node/node-errors.ts';
-import { clientPort } from '../../../support/client-port.ts';
 
 const READ = {
   level: 'linearizable',

@@ -1,17 +1,18 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+
 import type { MemberRecord, Membership, MembershipAt } from '../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
-  type MembershipRuntime,
   ClusterMembers,
+  type MembershipRuntime,
 } from '../../../../src/server/cluster/members/cluster-members.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
+import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { IdentityRecord } from '../../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../../src/transport/index.ts';
+import type { JoinRequest, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
-import type { PeerMessage, JoinRequest } from '../../../../src/wire/messages/peer-protocol.ts';
 
 const namesIn = (names: string): readonly string[] => names.split(' ').filter(Boolean);
 const incarnationOf = (name: string, life = 0): string => `${name}${life}`.replace('n', '').padStart(32, '0');

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import type { LogOutline } from '../../../../src/raft/contract/types.ts';
-import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { findForkPoint, mustStopAfterFork } from '../../../../src/server/cluster/divergence/fork-point.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 
 /** `runs` are written as `FROM@TERM` or `FROM@TERM#ID`. The id is the term unless it is given. */
 function log(runs: string, lastIndex: number, committed: number, more: Partial<LogOutline> = {}): LogOutline {

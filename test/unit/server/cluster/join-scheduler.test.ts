@@ -1,12 +1,13 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
+
 import {
   JoinScheduler,
   type JoinSchedulerOptions,
 } from '../../../../src/server/cluster/members/join-scheduler.ts';
 import type { DialedSocket, PeerLinksOptions } from '../../../../src/transport/index.ts';
 import { encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
-import type { PeerMessage, JoinRequest } from '../../../../src/wire/messages/peer-protocol.ts';
+import type { JoinRequest, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
 const QUESTION: JoinRequest = {

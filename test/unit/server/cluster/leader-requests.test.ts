@@ -1,6 +1,5 @@
 /** What a follower and a leader do with a forwarded request. The simulator runs both together, under faults. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 
 import type { MemberId } from '../../../../src/raft/contract/types.ts';

@@ -1,20 +1,21 @@
 import { describe, expect, test } from 'vitest';
+
 import type { Membership, Registration } from '../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
+import { planMemberChange } from '../../../../src/server/cluster/members/member-change-plans.ts';
 import {
-  planJoin,
-  planFeatureLevelUpgrade,
-  planAddressChange,
   type MembershipContext,
+  planAddressChange,
+  planFeatureLevelUpgrade,
+  planJoin,
 } from '../../../../src/server/cluster/members/membership-plans.ts';
 import { SupportedFeatureLevels } from '../../../../src/server/cluster/members/supported-feature-levels.ts';
 import { nextMembership } from '../../../../src/server/cluster/placement/choose-voters.ts';
+import { decodeMembership, encodeMembership } from '../../../../src/wire/log/membership-codec.ts';
+import type { MemberChange } from '../../../../src/wire/messages/member-change.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { planMemberChange } from '../../../../src/server/cluster/members/member-change-plans.ts';
-import type { MemberChange } from '../../../../src/wire/messages/member-change.ts';
-import { decodeMembership, encodeMembership } from '../../../../src/wire/log/membership-codec.ts';
-import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 
 /** `n3` is its first directory, `n3'` the next one. */
 const idOf = (text: string): MemberId => {

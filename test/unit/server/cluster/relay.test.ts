@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { callRoute, reportToPeer, createInternalRequest } from '../../../../src/server/admin/call-route.ts';
+
+import { callRoute, createInternalRequest, reportToPeer } from '../../../../src/server/admin/call-route.ts';
 import type { HandledRouteName } from '../../../../src/server/admin/handler.ts';
 import { Relay } from '../../../../src/server/cluster/relay.ts';
 import { MAX_RELAYED_BYTES, type PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { Deferred } from '../../../../src/base/deferred.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { computeMemoryAllocation } from '../../../../src/server/config/memory-allocation.ts';
 
 const MIB = 1_024 * 1_024;

@@ -1,10 +1,11 @@
 /** The driver detects pauses of the process, and tells the loop before the loop sees the time after them. */
 import { expect, test } from 'vitest';
+
 import { EventDriver } from '../../../../src/server/loop/event-driver.ts';
 import { PauseDetector } from '../../../../src/server/loop/pause-detector.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { LoopFixture, increment, write } from './loop-fixture.ts';
+import { increment, LoopFixture, write } from './loop-fixture.ts';
 
 /** The only node of a cluster, run by a real driver. It has one lease of a second, granted 100 ms ago. */
 function drivenLeader() {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
-import { LoopFixture, get, increment, write } from './loop-fixture.ts';
+import { get, increment, LoopFixture, write } from './loop-fixture.ts';
 import { originOf } from './sender.ts';
 
 const NOW = 1_000;

@@ -1,8 +1,9 @@
 /** Every operation has the first level so far, so these tests give the cluster a lower one. */
 import { expect, test } from 'vitest';
+
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
-import { LoopFixture, increment } from './loop-fixture.ts';
+import { increment, LoopFixture } from './loop-fixture.ts';
 
 const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { LoopFixture, DEFAULT_STEPS_PER_TURN } from './loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, LoopFixture } from './loop-fixture.ts';
 
 const TRANSACTIONS = 4;
 const KEYS_EACH = 100;

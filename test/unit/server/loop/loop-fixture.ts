@@ -1,36 +1,37 @@
 import { expect } from 'vitest';
-import { HEALTHY } from '../../../../src/raft/contract/message.ts';
+
+import type { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import type { PrincipalWeights } from '../../../../src/kv/contract/principal.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from '../../../../src/kv/rows/memory-options.ts';
+import { MIN_STEP_US } from '../../../../src/kv/cost/meter.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../../../../src/kv/rows/memory-options.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
-import { Raft } from '../../../../src/raft/raft.ts';
 import type { LogWrite } from '../../../../src/raft/contract/io.ts';
 import type { Message } from '../../../../src/raft/contract/message.ts';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
-import type { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
-import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
+import { Raft } from '../../../../src/raft/raft.ts';
 import { RUNTIME_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
-import type { ConnectionId, LoopDeps } from '../../../../src/server/runtime/contract/loop-types.ts';
-import { asMemberId } from '../../../../src/wire/names/member-id.ts';
-import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../../src/server/loop/node-loop.ts';
+import type { ConnectionId, LoopDeps } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
+import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
+import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
+import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
 import type {
   ClientMessage,
   Operation,
   ServerMessage,
 } from '../../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { originOf } from './sender.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../../support/scheduler.ts';
-import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
-import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
-import { MIN_STEP_US } from '../../../../src/kv/cost/meter.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
+import { originOf } from './sender.ts';
 
 export const N1: MemberId = asMemberId('n1');
 export const N2: MemberId = asMemberId('n2');

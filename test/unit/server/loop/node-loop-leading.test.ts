@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put } from '../../kv/store.ts';
-import { LoopFixture, get, heartbeat, increment, N1, N2, renew } from './loop-fixture.ts';
+import { get, heartbeat, increment, LoopFixture, N1, N2, renew } from './loop-fixture.ts';
 import { originOf } from './sender.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];

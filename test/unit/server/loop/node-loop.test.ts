@@ -1,22 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { HEALTHY } from '../../../../src/raft/contract/message.ts';
+
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
+import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../../storage/log-calls.ts';
 import {
-  LoopFixture,
   get,
-  heartbeat,
   HEARTBEAT_MS,
+  heartbeat,
   increment,
+  LoopFixture,
   N1,
   N2,
   renew,
   write,
 } from './loop-fixture.ts';
-import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
 function told(

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
+
 import {
   directoryOf,
-  pendingDirectoryOperation,
   INITIAL_STATE,
-  nextState,
   type NodeState,
   type NodeTransition,
+  nextState,
+  pendingDirectoryOperation,
 } from '../../../../src/server/node/node-state.ts';
 
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a state only holds its parts

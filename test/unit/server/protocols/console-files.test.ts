@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 

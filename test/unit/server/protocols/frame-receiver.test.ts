@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
+
 import type { Principal, PrincipalWeights } from '../../../../src/kv/contract/principal.ts';
 import {
   FrameReceiver,
   type FrameSource,
 } from '../../../../src/server/protocols/websocket/frame-receiver.ts';
+import type { IoLane } from '../../../../src/server/scheduling/io-lane.ts';
+import { MAX_CLIENT_FRAME_ELEMENTS, maxClientFrameBytes } from '../../../../src/wire/defaults.ts';
 import { encodeClientMessages } from '../../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, Compare } from '../../../../src/wire/messages/client-protocol.ts';
-import { MAX_CLIENT_FRAME_ELEMENTS, maxClientFrameBytes } from '../../../../src/wire/defaults.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import type { IoLane } from '../../../../src/server/scheduling/io-lane.ts';
 import { newScheduler } from '../../../support/scheduler.ts';
 import { put } from '../../kv/store.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const READ = { type: 'read', timeoutMs: 5_000, level: 'linearizable', minRevision: 0 } as const;
 

@@ -4,11 +4,11 @@ import { buffer, text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import type { Principal } from '../../../../src/kv/contract/principal.ts';
 import type { KvRecord } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { sendBody } from '../../../../src/server/protocols/http/responses.ts';
+import type { Principal } from '../../../../src/kv/contract/principal.ts';
 import type { ResponseBody } from '../../../../src/server/protocols/http/bodies.ts';
 import { recordsBody, valueBody } from '../../../../src/server/protocols/http/record-bodies.ts';
+import { sendBody } from '../../../../src/server/protocols/http/responses.ts';
 import { httpBodies } from '../../../support/http-bodies.ts';
 
 const MIB = 1024 * 1024;

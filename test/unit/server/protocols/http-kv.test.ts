@@ -1,17 +1,17 @@
 import { once } from 'node:events';
-import { Agent, createServer, request } from 'node:http';
 import type { OutgoingHttpHeaders, Server } from 'node:http';
+import { Agent, createServer, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
+import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { decodeOperation, encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { machineClient } from '../../../support/machine-client.ts';
 import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const machine = createStateMachine();
 const PAGE = { maxPageRecords: 2, maxPageBytes: 1_000 };

@@ -17,21 +17,20 @@ import { Agent, request as requestSecurely } from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createSecureContext } from 'node:tls';
-
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { ROUTES as TABLE } from '../../../../src/admin/routes.ts';
-import { CONSOLE_PATHS } from '../../../../src/server/protocols/http/console-files.ts';
-import { freeAddresses } from '../../../support/harness/free-ports.mjs';
-import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
-import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
-import { bindPorts } from '../../../../src/server/node/listeners.ts';
+import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
+import { bindPorts } from '../../../../src/server/node/listeners.ts';
+import { CONSOLE_PATHS } from '../../../../src/server/protocols/http/console-files.ts';
+import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
+import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
+import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
-import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 
 const READ = ['GET', 'HEAD'];
 const KEYS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];

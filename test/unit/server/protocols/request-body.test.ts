@@ -1,7 +1,6 @@
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-
 import { expect, test } from 'vitest';
 
 import { readBody } from '../../../../src/server/protocols/http/bodies.ts';

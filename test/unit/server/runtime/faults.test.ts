@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+
 import { withFaults } from '../../../../src/server/admin/faults.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import type { FrameSocket } from '../../../../src/transport/index.ts';
-import type { ListenerHandlers } from '../../../../src/server/runtime/host/listening.ts';
 import { systemHost } from '../../../../src/server/node/system-host.ts';
+import type { ListenerHandlers } from '../../../../src/server/runtime/host/listening.ts';
+import type { FrameSocket } from '../../../../src/transport/index.ts';
 import { authenticatorWith } from '../../../support/authenticator.ts';
 
 const settings = resolveSettings({

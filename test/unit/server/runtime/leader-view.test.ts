@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 

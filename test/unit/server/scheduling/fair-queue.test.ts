@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { FairQueue } from '../../../../src/server/scheduling/fair-queue.ts';
 
 interface Item {

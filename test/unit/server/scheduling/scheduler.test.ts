@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+
+import type { Principal } from '../../../../src/kv/contract/principal.ts';
+import { Lane, type LaneOptions, type LaneTask } from '../../../../src/server/scheduling/lane.ts';
+import { MemoryBudget } from '../../../../src/server/scheduling/memory-budget.ts';
 import { Scheduler, TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
 import { hostClock, newScheduler } from '../../../support/scheduler.ts';
-import type { Principal } from '../../../../src/kv/contract/principal.ts';
-import { MemoryBudget } from '../../../../src/server/scheduling/memory-budget.ts';
-import { Lane, type LaneOptions, type LaneTask } from '../../../../src/server/scheduling/lane.ts';
 
 /** A lane of 4 ms, with tasks that never end unless they are told to. */
 class LaneFixture {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { TransferPacer } from '../../../../src/server/scheduling/transfer-pacer.ts';
 
 const STEP_BYTES = 64 * 1024;

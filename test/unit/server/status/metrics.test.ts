@@ -1,15 +1,16 @@
 import { expect, test } from 'vitest';
+
 import {
   formatMetrics,
-  type MetricFamily,
   histogramSamples,
+  type MetricFamily,
 } from '../../../../src/server/runtime/metrics/exposition.ts';
-import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
-import { NATIVE_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
 import { STAGES, StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
+import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
+import { NATIVE_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 
 function exposed(samples: MetricFamily['samples'], type: MetricFamily['type'] = 'gauge'): readonly string[] {
   return formatMetrics([{ name: 'm', type, help: 'Help.', samples }]).split('\n');

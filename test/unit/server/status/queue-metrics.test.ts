@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Operation } from '../../../../src/kv/index.ts';
 import { MAX_COUNTED_QUEUES } from '../../../../src/kv/queues/queue-depths.ts';
 import type { NodeAdmin, NodeAdminDeps } from '../../../../src/server/admin/node-admin.ts';

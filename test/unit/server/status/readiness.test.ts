@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { notReadyReason } from '../../../../src/server/status/readiness.ts';
 
 const READY = {

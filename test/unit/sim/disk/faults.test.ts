@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { DISK_FAULT_KINDS } from '../../../../src/sim/disk/index.ts';
+
 import type { DiskFaults } from '../../../../src/sim/disk/index.ts';
-import { type Fixture, DiskFixture, textOf } from './disk-fixture.ts';
+import { DISK_FAULT_KINDS } from '../../../../src/sim/disk/index.ts';
+import { DiskFixture, type Fixture, textOf } from './disk-fixture.ts';
 
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { DiskFixture, textOf } from './disk-fixture.ts';
 

@@ -1,4 +1,5 @@
 import { assert, describe, expect, test } from 'vitest';
+
 import { type ExplorationBounds, explore, SCENARIOS } from '../../../../src/sim/explore/index.ts';
 
 const NOTHING_ELSE: ExplorationBounds = {

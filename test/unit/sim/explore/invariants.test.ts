@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest';
+
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { Message } from '../../../../src/raft/index.ts';
-import type { NodeState } from '../../../../src/sim/explore/states.ts';
-import { EMPTY_DISK } from '../../../../src/sim/explore/states.ts';
 import {
-  checkLogMatching,
-  checkDurableBeforeSend,
   checkCommit,
+  checkDurableBeforeSend,
   checkElection,
+  checkLogMatching,
   checkRead,
   EMPTY_HISTORY,
 } from '../../../../src/sim/explore/invariants.ts';
+import type { NodeState } from '../../../../src/sim/explore/states.ts';
+import { EMPTY_DISK } from '../../../../src/sim/explore/states.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
 const A = nodeId('nodeA');

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { explore, SCENARIOS } from '../../../../src/sim/explore/index.ts';
 
 for (const scenario of SCENARIOS) {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../property/raft/ids.ts';
+
 import type { Entry } from '../../../../src/raft/index.ts';
 import { BoundedStaleness } from '../../../../src/sim/invariants/service/bounded-staleness.ts';
+import { nodeId } from '../../../property/raft/ids.ts';
 
 const entry = (index: number): Entry => ({ index, term: 1, kind: 'command', data: new Uint8Array(0) });
 

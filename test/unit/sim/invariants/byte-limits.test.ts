@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import { checkByteLimits } from '../../../../src/sim/invariants/service/byte-limits.ts';
 import { request } from '../../kv/store.ts';

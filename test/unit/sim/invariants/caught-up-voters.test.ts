@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import type { Membership, MemberId } from '../../../../src/raft/index.ts';
+
+import type { MemberId, Membership } from '../../../../src/raft/index.ts';
 import { createClusterModel } from '../../../../src/sim/invariants/all-invariants.ts';
-import { CaughtUpVoters } from '../../../../src/sim/invariants/raft/caught-up-voters.ts';
 import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
+import { CaughtUpVoters } from '../../../../src/sim/invariants/raft/caught-up-voters.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { History, VOTERS } from './history.ts';
 

@@ -1,5 +1,5 @@
 import type { History } from './history.ts';
-import { allStart, oneEntry, type InvariantCase } from './invariant-case.ts';
+import { allStart, type InvariantCase, oneEntry } from './invariant-case.ts';
 
 /** n4 and n5 replace n2 and n3 as voters. */
 const JOINT = '1@1 2@1=voters:n1,n4,n5/n1,n2,n3';

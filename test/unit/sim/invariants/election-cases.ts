@@ -1,5 +1,5 @@
 import type { History } from './history.ts';
-import { allStart, oneEntry, type InvariantCase } from './invariant-case.ts';
+import { allStart, type InvariantCase, oneEntry } from './invariant-case.ts';
 
 /** Also commits the entry, and ends n1. */
 const oneCommitted = (history: History): History =>

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { ClusterCreation } from '../../../../src/sim/invariants/histories/cluster-creation.ts';
 import {
   CommittedEntriesPreserved,

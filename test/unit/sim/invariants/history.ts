@@ -1,15 +1,15 @@
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type {
   DurableState,
   Entry,
-  Message,
-  MemberId,
   LogPosition,
+  MemberId,
+  Message,
   RaftStatus,
   Role,
   TermRun,
 } from '../../../../src/raft/index.ts';
 import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
-import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
 export const VOTERS: readonly MemberId[] = ['n1', 'n2', 'n3'].map(nodeId);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import {
   ANY_NODE,
   ImpairedAvailability,

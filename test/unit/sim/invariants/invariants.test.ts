@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
+
 import {
-  Invariants,
-  createInvariants,
   createClusterModel,
+  createInvariants,
+  Invariants,
 } from '../../../../src/sim/invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import { COMMIT_CASES } from './commit-cases.ts';

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import { Liveness, livenessOptions } from '../../../../src/sim/invariants/service/liveness.ts';
-import { allStart } from './invariant-case.ts';
 import { History, VOTERS } from './history.ts';
+import { allStart } from './invariant-case.ts';
 
 /**
  * With an election timeout of 100 ms, there must be a leader within 400 ms, and progress and equal states within

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { LockChecker } from '../../../../src/sim/invariants/service/locks.ts';
 
 const newBook = (): LockChecker => new LockChecker(() => 7);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { createStateMachine } from '../../../../src/kv/index.ts';
+
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
 import { checkReplicas } from '../../../../src/sim/invariants/service/replicas.ts';
 import type { CommittedEntry } from '../../../../src/sim/linearizability/index.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 
 describe('events', () => {

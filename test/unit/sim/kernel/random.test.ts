@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
+
 import type { RandomStream } from '../../../../src/sim/kernel/random.ts';
+import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
 
 function draws(stream: RandomStream, count = 100): readonly number[] {

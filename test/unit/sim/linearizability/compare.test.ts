@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Operation, PutOperation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { sameOperation } from '../../../../src/sim/linearizability/history/compare.ts';
 import { bytes } from '../../kv/store.ts';

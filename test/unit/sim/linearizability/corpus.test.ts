@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import {
   checkBlackBox,
-  checkReplay,
   checkLinearizability,
+  checkReplay,
 } from '../../../../src/sim/linearizability/index.ts';
 import { BAD_HISTORIES } from '../../../support/histories/all.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
+import { checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import { resolveUnknownWrites } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
+import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import {
   counterModel,
   registerModel,
   searchLinearization,
 } from '../../../../src/sim/linearizability/index.ts';
-import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import type { CounterInput } from '../../../../src/sim/linearizability/models/counter.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
 import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';

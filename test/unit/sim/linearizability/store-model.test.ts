@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 
 import type {
   Operation,
+  OperationResponse,
   Query,
   QueryResult,
-  OperationResponse,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { NOT_RECORDED } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
+import { NOT_RECORDED } from '../../../../src/sim/linearizability/index.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
 import type { ModelState } from '../../../../src/sim/model/state.ts';
 import { bytes } from '../../kv/store.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
+import type { History } from '../../../../src/sim/linearizability/index.ts';
 import {
   checkBlackBox,
-  checkReplay,
   checkLinearizability,
+  checkReplay,
   MalformedHistory,
 } from '../../../../src/sim/linearizability/index.ts';
-import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';
 
 describe('a rejected history', () => {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
-import { ExactVisitedCache, HashedVisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
+import { ExactVisitedCache, HashedVisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 
 const CALLS = 12;
 

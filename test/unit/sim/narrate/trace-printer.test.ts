@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import { TracePrinter } from '../../../../src/sim/narrate/trace-printer.ts';
-import { allStart } from '../invariants/invariant-case.ts';
 import { History } from '../invariants/history.ts';
+import { allStart } from '../invariants/invariant-case.ts';
 
 test('an election, an entry and a crash are described in readable sentences', () => {
   const history = allStart(new History())

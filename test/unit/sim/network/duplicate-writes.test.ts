@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { WriteDuplicator } from '../../../../src/sim/network/duplicate-writes.ts';
 import { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';

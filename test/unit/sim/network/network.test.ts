@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
 import { frame, NetworkFixture, PING, Resident } from './fixture.ts';
 

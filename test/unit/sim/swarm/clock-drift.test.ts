@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { maxClockGainMs, maxClockLossMs } from '../../../../src/sim/swarm/plan/clock-drift.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { InvariantViolation } from '../../../../src/sim/invariants/model/invariant.ts';
 import { failureSignature, minimize, withFaults } from '../../../../src/sim/swarm/minimize.ts';
 import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';

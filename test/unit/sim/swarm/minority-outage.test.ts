@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { withMinorityOutage } from '../../../../src/sim/swarm/plan/minority-outage.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
+import { withMinorityOutage } from '../../../../src/sim/swarm/plan/minority-outage.ts';
 
 const CLUSTER = {
   size: 5,

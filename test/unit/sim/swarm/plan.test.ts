@@ -1,12 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { LIFECYCLE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
-import { EXTRA_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
-import { ZONE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
+
 import { maxWriteMs } from '../../../../src/sim/swarm/plan/fault-effects.ts';
-import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
-import { HEAVY_LOAD_FAULT_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
+import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
+import { EXTRA_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
+import { LIFECYCLE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
 import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
+import { ZONE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
+import { HEAVY_LOAD_FAULT_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 import { REGRESSIONS } from '../../../sim/regressions.ts';
 

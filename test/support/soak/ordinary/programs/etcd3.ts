@@ -1,7 +1,6 @@
 /** The npm package `etcd3` logs in with a password, writes, and reads its write from any node. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-
 import { Etcd3 } from 'etcd3';
 
 import { check, done, Program, send } from './program.ts';

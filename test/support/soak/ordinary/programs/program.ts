@@ -1,6 +1,5 @@
 /** What the programs of the long run share: their settings, their loops, and their messages to the harness. */
 import { setTimeout as sleep } from 'node:timers/promises';
-
 import { connect, type Db, QuorateError } from 'quorate';
 
 export interface ProgramSettings {

@@ -4,7 +4,6 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-
 import type { Job, Leadership } from 'quorate';
 
 import { check, done, failed, Program } from './program.ts';

@@ -1,7 +1,6 @@
 import { chmod, mkdir, mkdtemp, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { AuditFile, MAX_WAITING_BYTES } from '../../../../../src/server/access/audit/audit-file.ts';

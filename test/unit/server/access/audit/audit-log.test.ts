@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_RECORDED_REJECTIONS } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
+
 import { openAuditLog } from '../../../../../src/server/access/audit/audit-log.ts';
+import { MAX_RECORDED_REJECTIONS } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+
 import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
 import {
-  RATE_LIMIT_WINDOW_MS,
   MAX_RECORDED_REJECTIONS,
+  RATE_LIMIT_WINDOW_MS,
   RejectionRateLimiter,
 } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';

@@ -1,8 +1,9 @@
 /** Requests go through the real loop of a node that leads alone. */
 import { describe, expect, it } from 'vitest';
-import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
-import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+
 import { KeyRangeSet } from '../../../../../src/kv/access/key-ranges.ts';
+import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
 import { parseKeyRange } from '../../../../../src/server/config/key-patterns.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';

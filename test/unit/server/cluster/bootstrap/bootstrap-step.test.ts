@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 
-import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type {
-  BootstrapState,
   BootstrapAction,
   BootstrapInput,
+  BootstrapState,
 } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
+import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type {
-  Genesis,
   ClusterInitMessage,
   ClusterInitRejection,
+  Genesis,
 } from '../../../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];

@@ -3,16 +3,17 @@
  * fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on one side only, and
  * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peers/peer-link.ts.
  */
-import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
+
 import type {
   BootstrapAction,
   BootstrapInput,
 } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
-import { checkHello, createHello } from '../../../../../src/transport/peers/handshake.ts';
+import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type { PeerIdentity } from '../../../../../src/transport/peers/handshake.ts';
+import { checkHello, createHello } from '../../../../../src/transport/peers/handshake.ts';
 import type { Genesis, PeerHello } from '../../../../../src/wire/messages/peer-protocol.ts';
-import { worldKey } from './bootstrap-world-parts.ts';
 import type { End, Place, Process, Step } from './bootstrap-world-parts.ts';
+import { worldKey } from './bootstrap-world-parts.ts';
 
 export class World {
   readonly places = new Map<string, Place>();

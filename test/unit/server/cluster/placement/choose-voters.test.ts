@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { parsePlacement } from '../../../../../src/server/cluster/placement/check-placement.ts';
 import {
   type MemberCondition,

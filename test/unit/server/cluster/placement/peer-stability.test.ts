@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Membership } from '../../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { PeerStability } from '../../../../../src/server/cluster/placement/peer-stability.ts';

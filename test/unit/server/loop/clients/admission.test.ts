@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { AdmissionControl } from '../../../../../src/server/loop/clients/admission.ts';
-import { RUNTIME_LIMITS } from '../../../../../src/server/config/runtime-tuning.ts';
-import { toReadRequest, RequestTable } from '../../../../../src/server/loop/requests/request-table.ts';
-import { DEFAULT_MAX_LEASES } from '../../../../../src/ops/leases.ts';
+
 import type { ReadTxn } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import { DEFAULT_MAX_LEASES } from '../../../../../src/ops/leases.ts';
+import { RUNTIME_LIMITS } from '../../../../../src/server/config/runtime-tuning.ts';
+import { AdmissionControl } from '../../../../../src/server/loop/clients/admission.ts';
 import type { ReadRequest, WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
+import { RequestTable, toReadRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { originOf } from '../sender.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { ClientMemory, type Reservation } from '../../../../../src/server/loop/clients/client-memory.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 

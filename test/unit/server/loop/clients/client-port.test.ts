@@ -1,19 +1,20 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { ClientPort } from '../../../../../src/server/loop/clients/client-port.ts';
+
 import type { Principal } from '../../../../../src/kv/contract/principal.ts';
-import { FrameReceiver } from '../../../../../src/server/protocols/websocket/frame-receiver.ts';
+import { ClientPort } from '../../../../../src/server/loop/clients/client-port.ts';
 import { ReconnectDelays } from '../../../../../src/server/loop/clients/reconnect-delays.ts';
-import { serveWebSocket } from '../../../../../src/server/protocols/websocket/websocket-adapter.ts';
 import { interruptionError } from '../../../../../src/server/node/node-errors.ts';
+import { FrameReceiver } from '../../../../../src/server/protocols/websocket/frame-receiver.ts';
+import { serveWebSocket } from '../../../../../src/server/protocols/websocket/websocket-adapter.ts';
 import type { FrameSocket } from '../../../../../src/transport/index.ts';
+import { QuorateError } from '../../../../../src/wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ReceivedMessage } from '../../../../../src/wire/messages/client-protocol.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 import { clientMemory } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
-import { QuorateError } from '../../../../../src/wire/errors.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const MIB = 1024 * 1024;
 

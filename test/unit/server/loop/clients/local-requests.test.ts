@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+
 import { LocalClient } from '../../../../../src/api/local-client.ts';
 import type { AnyQuery } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientPort } from '../../../../../src/server/loop/clients/client-port.ts';
 import type { ReceivedMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { clientPort } from '../../../../support/client-port.ts';
 import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
+import { clientPort } from '../../../../support/client-port.ts';
 
 const key = Uint8Array.of(1);
 const range = { start: key, end: null };

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { LoopFixture, N1, N2 } from '../loop-fixture.ts';

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
-
 import { expect, test } from 'vitest';
+
 import { ClientGate } from '../../../../../src/server/protocols/client-gate.ts';
 import { authenticatorWith, tokenLines } from '../../../../support/authenticator.ts';
 

@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
-import { createStateMachine } from '../../../../../src/kv/index.ts';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { StateMachine } from '../../../../../src/kv/state-machine.ts';
 import {
-  FREED_EVENTS_PER_TURN,
   AutoCompactor,
   type CompactionPolicy,
+  FREED_EVENTS_PER_TURN,
 } from '../../../../../src/server/loop/leader/auto-compactor.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
+import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { LoopFixture, increment, N1, N2 } from '../loop-fixture.ts';
-import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
+import { increment, LoopFixture, N1, N2 } from '../loop-fixture.ts';
 
 const KEY = Uint8Array.of(1);
 

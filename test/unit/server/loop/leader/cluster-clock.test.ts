@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { ClusterClock } from '../../../../../src/server/loop/leader/cluster-clock.ts';
 
 // Guarantees: LEASE-1, LEASE-2

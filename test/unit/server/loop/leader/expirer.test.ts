@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
-import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import {
   EXPIRY_CHECK_INTERVAL_MS,
   MAX_KEYS_PER_EXPIRY,
 } from '../../../../../src/server/loop/leader/expirer.ts';
+import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
-import { LoopFixture, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from '../loop-fixture.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import { DEFAULT_STEPS_PER_TURN, increment, LoopFixture, N2, STEPS_PER_TURN } from '../loop-fixture.ts';
 
 const FIRST_LEASE = 1n;
 

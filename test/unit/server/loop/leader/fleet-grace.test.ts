@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
+
 import {
   FleetGrace,
   MIN_FLEET_SIZE,
   RECONNECT_WINDOW_MS,
 } from '../../../../../src/server/loop/leader/fleet-grace.ts';
-import { LoopFixture, HEARTBEAT_MS, N2, write } from '../loop-fixture.ts';
+import { HEARTBEAT_MS, LoopFixture, N2, write } from '../loop-fixture.ts';
 import { originOf } from '../sender.ts';
 
 describe('while clients connect for 30 s, a lease of 10 s that is not renewed', () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+
 import type { ClusterTimeReading } from '../../../../../src/raft/contract/types.ts';
-import { LoopFixture, heartbeat, N1, N2 } from '../loop-fixture.ts';
+import { heartbeat, LoopFixture, N1, N2 } from '../loop-fixture.ts';
 
 /** Returns a follower whose log ends with the no-op of term 2, whose leader has sent the cluster time `ms`. */
 function follower(ms: number): LoopFixture {

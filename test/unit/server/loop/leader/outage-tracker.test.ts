@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+
 import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
-import { DEFAULT_STEPS_PER_TURN, LoopFixture, HEARTBEAT_MS, increment, write } from '../loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, increment, LoopFixture, write } from '../loop-fixture.ts';
 
 /** Returns the stamp of the newest entry that was sent to the others. */
 function lastStamp(fixture: LoopFixture): number {

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { LoopFixture, HEARTBEAT_MS, increment, N1, N2 } from '../loop-fixture.ts';
+
 import type { TransferOutcome } from '../../../../../src/server/runtime/contract/loop-types.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+import { HEARTBEAT_MS, increment, LoopFixture, N1, N2 } from '../loop-fixture.ts';
 
 const N3 = asMemberId('n3');
 

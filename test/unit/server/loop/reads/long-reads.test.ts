@@ -1,23 +1,24 @@
 import { expect, test } from 'vitest';
+
 import type {
   HistoricalQuery,
   Query,
   QueryResult,
   ReadTxn,
 } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import { MIN_STEP_US, WorkMeter } from '../../../../../src/kv/cost/meter.ts';
 import { LongReads } from '../../../../../src/server/loop/reads/long-reads.ts';
 import {
-  toReadRequest,
   type ReadMessage,
   type ReadRequest,
+  toReadRequest,
 } from '../../../../../src/server/loop/requests/request-table.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../../../kv/store.ts';
-import { LoopFixture, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-fixture.ts';
+import { HEARTBEAT_MS, heartbeat, LoopFixture, STEPS_PER_TURN } from '../loop-fixture.ts';
 import { originOf } from '../sender.ts';
-import { WorkMeter, MIN_STEP_US } from '../../../../../src/kv/cost/meter.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+
 import type { ClientMessage, RequestedReadLevel } from '../../../../../src/wire/messages/client-protocol.ts';
-import { LoopFixture, get, HEARTBEAT_MS, increment, N2 } from '../loop-fixture.ts';
+import { get, HEARTBEAT_MS, increment, LoopFixture, N2 } from '../loop-fixture.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+
 import { ResponseThrottle } from '../../../../../src/server/loop/reads/response-throttle.ts';
-import { toReadRequest, type ReadRequest } from '../../../../../src/server/loop/requests/request-table.ts';
+import { type ReadRequest, toReadRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import { originOf } from '../sender.ts';

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { ALL, compact, put, remove } from '../../../kv/store.ts';
-import { LoopFixture, increment } from '../loop-fixture.ts';
+import { increment, LoopFixture } from '../loop-fixture.ts';
 
 const watch: ClientMessage = {
   type: 'watch',

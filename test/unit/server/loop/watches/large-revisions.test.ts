@@ -1,15 +1,16 @@
 import { expect, test } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/index.ts';
-import { TURN_BUDGETS } from '../../../../../src/server/scheduling/scheduler.ts';
 import {
+  MAX_SCANNED_PER_CHUNK,
   MAX_SYNCED_CHANGES,
   RANGE_CHECK_COST_US,
-  MAX_SCANNED_PER_CHUNK,
 } from '../../../../../src/server/loop/watches/costs.ts';
 import { readHistoryChunk } from '../../../../../src/server/loop/watches/watch-groups.ts';
+import { TURN_BUDGETS } from '../../../../../src/server/scheduling/scheduler.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 import { ALL, between, compact, one, put, remove } from '../../../kv/store.ts';
 import { WatchFixture } from './watcher.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const KEYS = 30_000;
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { bytes, put } from '../../../kv/store.ts';
 import { WatchFixture } from './watcher.ts';
 

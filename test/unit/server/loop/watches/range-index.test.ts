@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { RangeIndex } from '../../../../../src/server/loop/watches/range-index.ts';
 
 const RANGES = 10_000;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { toLatin1Range } from '../../../../../src/kv/tables/key-text.ts';
 import { groupKey } from '../../../../../src/server/loop/watches/watch-groups.ts';
 

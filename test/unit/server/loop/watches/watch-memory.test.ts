@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Principal } from '../../../../../src/kv/contract/principal.ts';
 import { rangeBytesOf, WatchMemory } from '../../../../../src/server/loop/watches/watch-memory.ts';
 import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';

@@ -1,17 +1,17 @@
-import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { Operation } from '../../../../../src/kv/index.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { NodeLimits } from '../../../../../src/server/config/settings.ts';
 import { Watches } from '../../../../../src/server/loop/watches/watches.ts';
-import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
-import { ALL, Store, text } from '../../../kv/store.ts';
-import { NEVER_FULL } from '../../../../support/client-memory.ts';
-import { newScheduler } from '../../../../support/scheduler.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import type { Scheduler, SchedulerOptions } from '../../../../../src/server/scheduling/scheduler.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
+import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
+import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
+import { NEVER_FULL } from '../../../../support/client-memory.ts';
+import { newScheduler } from '../../../../support/scheduler.ts';
+import { ALL, Store, text } from '../../../kv/store.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
 type WatchResponse = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;

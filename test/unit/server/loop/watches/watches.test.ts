@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+
 import { between, bytes, compact, one, put, remove } from '../../../kv/store.ts';
 import { WatchFixture } from './watcher.ts';
 

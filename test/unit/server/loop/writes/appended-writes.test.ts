@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { AppendedWrites } from '../../../../../src/server/loop/writes/appended-writes.ts';
-import type { ReadRequest, WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
+
 import { RequestQueue } from '../../../../../src/server/loop/requests/request-queue.ts';
+import type { ReadRequest, WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
+import { AppendedWrites } from '../../../../../src/server/loop/writes/appended-writes.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { originOf } from '../sender.ts';
 
 function write(id: number): WriteRequest {

@@ -1,7 +1,8 @@
 import { expect, test, vi } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
-import { Applier } from '../../../../../src/server/loop/writes/applier.ts';
 import { AppendedWrites } from '../../../../../src/server/loop/writes/appended-writes.ts';
+import { Applier } from '../../../../../src/server/loop/writes/applier.ts';
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';

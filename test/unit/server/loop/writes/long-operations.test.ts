@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest';
+
 import type {
   DeleteOperation,
   Operation,
   TxnOperation,
   TxnStep,
 } from '../../../../../src/kv/contract/operation-and-query-types.ts';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { ALL, between, one, put, remove, SCAN } from '../../../kv/store.ts';
-import { LoopFixture, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from '../loop-fixture.ts';
+import { HEARTBEAT_MS, increment, LoopFixture, N2, STEPS_PER_TURN, write } from '../loop-fixture.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { DEFAULT_STEPS_PER_TURN, LoopFixture, heartbeat } from '../loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, heartbeat, LoopFixture } from '../loop-fixture.ts';
 
 const LEASE = 1n;
 const OTHER_LEASE = 2n;

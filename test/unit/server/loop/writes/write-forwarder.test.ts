@@ -1,17 +1,18 @@
 import { expect, it, vi } from 'vitest';
-import { createStateMachine } from '../../../../../src/kv/index.ts';
+
 import { SequenceMap } from '../../../../../src/base/sequence-map.ts';
-import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
-import type { PeerEffects } from '../../../../../src/server/runtime/contract/loop-types.ts';
+import { createStateMachine } from '../../../../../src/kv/index.ts';
 import { rejectForwardedWrites } from '../../../../../src/server/loop/peer-messages.ts';
 import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
-import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
+import type { PeerEffects } from '../../../../../src/server/runtime/contract/loop-types.ts';
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 import { put } from '../../../kv/store.ts';
 import { originOf } from '../sender.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 
 const MIB = 1024 * 1024;
 const MAX_BATCH_BYTES = 64 * 1024;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { STATE_DIGEST_FORMAT } from '../../../../../src/kv/index.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { StateComparison } from '../../../../../src/server/maintenance/integrity/state-comparison.ts';

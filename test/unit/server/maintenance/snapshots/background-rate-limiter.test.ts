@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 
 const MIB = 1024 * 1024;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
 import { type SnapshotNode, SnapshotNodes } from './snapshot-nodes.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
 import { laggingFollower, tellUntil } from './lagging-follower.ts';
 import { SingleNode } from './single-node.ts';

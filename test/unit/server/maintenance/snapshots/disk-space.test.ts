@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+
 import { ALL, compact, put, remove } from '../../../kv/store.ts';
 import {
   bytesOn,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { instantDisk, type SnapshotNode, SnapshotNodes } from './snapshot-nodes.ts';
 
 /** Much less than the amount of log that causes a snapshot. */

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+
 import { StateRowWriter } from '../../../../../src/wire/snapshots/state-writer.ts';
 import { type SnapshotNode, SnapshotNodes } from './snapshot-nodes.ts';
 

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
+
 import { PARTS_PER_CHUNK } from '../../../../../src/server/maintenance/snapshots/transfer-parts.ts';
-import { atLastChunk, leaderAndEmptyFollower, type Pair } from './snapshot-nodes.ts';
 import { nodeId } from '../../../storage/log-calls.ts';
 import { CHUNK_BYTES } from '../../../storage/memory-log.ts';
+import { atLastChunk, leaderAndEmptyFollower, type Pair } from './snapshot-nodes.ts';
 
 describe('a node that lacks entries which the leader has compacted', () => {
   test('installs the newest snapshot of the leader', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { SingleNode } from './single-node.ts';
 
 test('an idle leader learns which log entries were compacted, and offers a snapshot to a follower that lacks them', async () => {

@@ -1,12 +1,13 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
+
 import type { Message } from '../../../../../src/raft/contract/message.ts';
+import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 import type { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { laggingFollower, tellUntil } from './lagging-follower.ts';
 import { memberNamed } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
-import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 
 test('a node that lagged far behind continues from the snapshot, and its clients are disconnected', async () => {
   const behind = await laggingFollower();

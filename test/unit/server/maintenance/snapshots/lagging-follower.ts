@@ -1,7 +1,8 @@
 /** A node of a two-node cluster that needs a snapshot, and the snapshots of the other node. */
 import { expect } from 'vitest';
+
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
-import { SingleNode, memberNamed } from './single-node.ts';
+import { memberNamed, SingleNode } from './single-node.ts';
 import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
 
 const N1 = memberNamed('n1');

@@ -1,5 +1,6 @@
 /** A node fetches a snapshot while another leader sends it the same entries through the log. */
 import { describe, expect, test } from 'vitest';
+
 import { nodeId } from '../../../storage/log-calls.ts';
 import { atLastChunk, leaderAndEmptyFollower } from './snapshot-nodes.ts';
 

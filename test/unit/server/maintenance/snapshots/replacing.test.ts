@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { SingleNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { ShrinkDetector } from '../../../../../src/server/maintenance/snapshots/shrink-detector.ts';
 import { compact, put, Store } from '../../../kv/store.ts';
 

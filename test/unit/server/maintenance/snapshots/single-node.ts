@@ -1,29 +1,30 @@
 /** One node without ports, with a disk in memory and a manual clock. */
-import { systemHost } from '../../../../../src/server/node/system-host.ts';
-import { memberId } from '../../../../../src/wire/names/member-id.ts';
+
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
-import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-lifecycle.ts';
-import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
-import type { NodeRuntime } from '../../../../../src/server/node/node-runtime.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
+import type { NodeRuntime } from '../../../../../src/server/node/node-runtime.ts';
+import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-lifecycle.ts';
+import { systemHost } from '../../../../../src/server/node/system-host.ts';
+import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
+import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';
 import {
   type DataDirectory,
-  openDataDirectory,
   type DirectoryHandle,
+  openDataDirectory,
 } from '../../../../../src/storage/index.ts';
 import type { ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import type { Genesis, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { memberId } from '../../../../../src/wire/names/member-id.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
+import { NEVER_FULL } from '../../../../support/client-memory.ts';
+import { newScheduler } from '../../../../support/scheduler.ts';
 import { put } from '../../../kv/store.ts';
 import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
 import { CHUNK_BYTES } from '../../../storage/memory-log.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 import { instantDisk } from './snapshot-nodes.ts';
-import { NEVER_FULL } from '../../../../support/client-memory.ts';
-import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';
-import { newScheduler } from '../../../../support/scheduler.ts';
 
 const INCARNATION = '1'.repeat(32);
 

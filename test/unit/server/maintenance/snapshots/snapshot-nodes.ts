@@ -1,15 +1,18 @@
 /** Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test controls. */
 import { expect } from 'vitest';
-import { ALL_IN_MEMORY, type StateMachine, type MemoryOptions } from '../../../../../src/kv/index.ts';
+
+import { ALL_IN_MEMORY, type MemoryOptions, type StateMachine } from '../../../../../src/kv/index.ts';
 import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
-import type { HostClock } from '../../../../../src/server/runtime/host/node-host.ts';
 import { SnapshotInstaller } from '../../../../../src/server/maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
-import { StageTimer } from '../../../../../src/server/runtime/metrics/stage-timer.ts';
 import {
   Snapshots,
   type SnapshotsOptions,
 } from '../../../../../src/server/maintenance/snapshots/snapshots.ts';
+import type { HostClock } from '../../../../../src/server/runtime/host/node-host.ts';
+import { StageTimer } from '../../../../../src/server/runtime/metrics/stage-timer.ts';
+import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
+import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 import type { SnapshotFiles } from '../../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put, Store } from '../../../kv/store.ts';
@@ -18,8 +21,6 @@ import { MemoryDisk, turn } from '../../../storage/memory-disk.ts';
 import { snapshotsOn } from '../../../storage/memory-log.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
-import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
-import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 
 /** The amount of log between two snapshots. `SnapshotNode.write` determines the current amount. */
 export const EVERY_BYTES = 1_000;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { ManualClock } from '../../../transport/manual-clock.ts';
 import { SingleNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { SnapshotNodes } from './snapshot-nodes.ts';
 
 /** The amount that an idle node writes in ten seconds. It may write two of these at once after a pause. */

@@ -2,6 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+
 import { freeDiskBytes } from '../../../../../src/server/maintenance/space/free-bytes.ts';
 
 /** Tolerates other processes that write and delete at the same time. */

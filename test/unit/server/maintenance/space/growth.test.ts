@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { mayGrowStore } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';

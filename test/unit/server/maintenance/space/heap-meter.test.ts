@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { oldGenerationBytes } from '../../../../../src/server/maintenance/space/heap-meter.ts';
 
 const MIB = 1_024 * 1_024;

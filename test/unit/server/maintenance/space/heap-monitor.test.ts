@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
+
 import { HeapMonitor, POLL_INTERVAL_MS } from '../../../../../src/server/maintenance/space/heap-monitor.ts';
+import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
+import type { FullGcStats, HeapMeter } from '../../../../../src/server/runtime/host/node-host.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
-import type { HeapMeter, FullGcStats } from '../../../../../src/server/runtime/host/node-host.ts';
 
 const LIMIT = 1_000;
 const SHORT = { type: 'space', of: 'memory', isLow: true };

@@ -1,16 +1,17 @@
 import { describe, expect, test } from 'vitest';
+
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import {
-  VOTER_UNAVAILABLE_AFTER_MS,
   TRANSFER_RETRY_INTERVAL_MS,
+  VOTER_UNAVAILABLE_AFTER_MS,
 } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
-import { LoopFixture, get, increment, N1, N2 } from '../../loop/loop-fixture.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
+import { get, increment, LoopFixture, N1, N2 } from '../../loop/loop-fixture.ts';
 
 const N3 = asMemberId('n3');
 const VOTERS = ['n1', 'n2', 'n3'];

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { maxSnapshotBytes } from '../../../../../src/server/maintenance/space/disk-thresholds.ts';
 
 const MIB = 1_024 * 1_024;

@@ -1,6 +1,8 @@
 /** A log with its state machine, and the real archiver, which copies that log to a directory in memory. */
 import { ALL_IN_MEMORY, createStateMachine, type Operation } from '../../../../../src/kv/index.ts';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
+import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
+import { applyEntry } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import {
   archiveFileName,
   filterFilesByKind,
@@ -12,15 +14,13 @@ import {
   loadRestorePoint,
   type RestoreTarget,
 } from '../../../../../src/server/restore/archive/restore-point.ts';
-import { applyEntry } from '../../../../../src/server/maintenance/snapshots/restore.ts';
-import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
 import { MemoryArchiveDirectory } from '../../../../../src/sim/disk/memory-archive-directory.ts';
 import type { SnapshotManifest } from '../../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../../src/wire/errors.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { ALL, put, request, Store } from '../../../kv/store.ts';
-import { metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { idAt, metadataAt } from '../../../storage/snapshot-calls.ts';
 
 export class LogOfCluster {
   readonly machine = createStateMachine();

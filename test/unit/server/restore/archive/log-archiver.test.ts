@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { deleteOldFiles } from '../../../../../src/server/restore/archive/retention.ts';
 import { ArchivedCluster, LogOfCluster } from './archived-cluster.ts';
 

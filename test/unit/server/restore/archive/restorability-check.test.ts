@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { RestorabilityCheck } from '../../../../../src/server/restore/archive/restorability-check.ts';
 import { ArchivedCluster } from './archived-cluster.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { bytes, one, put, remove } from '../../../kv/store.ts';
 import { ArchivedCluster, LogOfCluster } from './archived-cluster.ts';
 

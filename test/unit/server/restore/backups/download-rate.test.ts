@@ -4,9 +4,10 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { expect, test, vi } from 'vitest';
-import { serveBackup } from '../../../../../src/server/protocols/http/serve-backup.ts';
+
 import { enforceMinRate } from '../../../../../src/server/admin/backups.ts';
 import { HttpTarget } from '../../../../../src/server/protocols/http/request-target.ts';
+import { serveBackup } from '../../../../../src/server/protocols/http/serve-backup.ts';
 import { httpParts, nodeAdmin } from '../../../../support/node-admin.ts';
 
 const PIECE = Buffer.alloc(64 * 1024);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 
 import { OnDemandSnapshots } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
-import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
 import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
+import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
-import { metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { idAt, metadataAt } from '../../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../../maintenance/snapshots/snapshot-nodes.ts';
 
 const PRINCIPALS = ['user:backup', 'user:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;

@@ -3,9 +3,9 @@ import path from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 
 import { createStateMachine } from '../../../../../src/kv/index.ts';
+import { restoreState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { restoreNewCluster } from '../../../../../src/server/restore/backups/new-cluster.ts';
 import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
-import { restoreState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { put, Store } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { MEMBERS } from '../../../storage/log-calls.ts';

@@ -7,16 +7,16 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
 import { loadBackupState } from '../../../../../src/server/restore/backups/new-cluster.ts';
 import { openOfflineDirectory } from '../../../../../src/server/restore/inspection/offline-directory.ts';
-import { salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
-import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
 import {
   offlineStateOptions,
   WITHOUT_VALUES,
 } from '../../../../../src/server/restore/inspection/offline-state.ts';
-import { backupOf } from '../backups/backup-files.ts';
+import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
+import { salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
 import { put, Store } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';
+import { backupOf } from '../backups/backup-files.ts';
 import { genesisWith, putOf } from './survivor.ts';
 
 setFlagsFromString('--expose-gc');

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import {
-  openOfflineDirectory,
   checkNodeCanStart,
+  openOfflineDirectory,
 } from '../../../../../src/server/restore/inspection/offline-directory.ts';
 import { openDirectory } from '../../../storage/fixtures.ts';
 import { survivorDirectory } from './survivor.ts';

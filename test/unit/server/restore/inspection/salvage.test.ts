@@ -5,20 +5,20 @@ import { Level } from 'level';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../../src/kv/index.ts';
-import {
-  openOfflineDirectory,
-  openLatestData,
-} from '../../../../../src/server/restore/inspection/offline-directory.ts';
-import { type SalvagedState, salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
-import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
-import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
 import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
+import {
+  openLatestData,
+  openOfflineDirectory,
+} from '../../../../../src/server/restore/inspection/offline-directory.ts';
+import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
+import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
+import { type SalvagedState, salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
 import type { DataDirectory } from '../../../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../../../src/storage/log/watermark-slots.ts';
 import { Store } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';
-import { writeChunk, metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { idAt, metadataAt, writeChunk } from '../../../storage/snapshot-calls.ts';
 import { genesisWith, LAST, survivorDirectory } from './survivor.ts';
 
 async function lastCopy(dir: string, interrupt = new AbortController().signal): Promise<SalvagedState> {

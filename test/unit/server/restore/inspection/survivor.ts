@@ -1,8 +1,8 @@
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
-import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import type { Genesis } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { put } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';

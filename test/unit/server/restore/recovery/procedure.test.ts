@@ -1,10 +1,10 @@
 /** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
 import { expect, test } from 'vitest';
 
-import { type NodeResponse, assessRecovery } from '../../../../../src/server/restore/recovery/assessment.ts';
-import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
-import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
 import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';
+import { assessRecovery, type NodeResponse } from '../../../../../src/server/restore/recovery/assessment.ts';
+import { type RecoveryOptions, recover } from '../../../../../src/server/restore/recovery/procedure.ts';
+import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
 import { QuorateError } from '../../../../../src/wire/errors.ts';
 
 const CLUSTER = 'c'.repeat(32);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import type { EventLogRecord } from '../../../../../src/kv/event-log/event-log-table.ts';
 import {
   nextBackupSchedule,

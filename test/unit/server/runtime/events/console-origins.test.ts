@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { ConsoleOrigins } from '../../../../../src/server/runtime/events/console-origins.ts';
 import {
   checkRequestHeaders,

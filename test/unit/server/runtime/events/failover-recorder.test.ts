@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest';
+
 import { MAX_EVENT_LOG_RECORDS } from '../../../../../src/kv/event-log/event-log-table.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { parseEventDetails } from '../../../../../src/server/runtime/events/event-log.ts';
 import {
   FailoverRecorder,
   type ObservedRuntime,
 } from '../../../../../src/server/runtime/events/failover-recorder.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { Store } from '../../../kv/store.ts';
 import { machineClient } from '../../../../support/machine-client.ts';
+import { Store } from '../../../kv/store.ts';
 
 /** A node with a manual clock. The nodes of a test share one real state machine. A read takes 20 ms. */
 class Node {

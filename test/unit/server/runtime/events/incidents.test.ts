@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+
 import { INCIDENT_WINDOW_MS } from '../../../../../src/admin/incidents.ts';
 import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';
 

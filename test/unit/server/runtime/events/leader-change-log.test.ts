@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+
 import type { Role } from '../../../../../src/raft/contract/io.ts';
-import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { LeaderChangeLog } from '../../../../../src/server/runtime/events/leader-change-log.ts';
 import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
+import { LeaderChangeLog } from '../../../../../src/server/runtime/events/leader-change-log.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 
 it('a node logs the loss of a leader and each later leader, but not the first leader that it sees', () => {
   const lines: string[] = [];

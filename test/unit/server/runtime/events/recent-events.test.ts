@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { NodeMetrics } from '../../../../../src/server/runtime/metrics/node-metrics.ts';
+
 import { NodeEvents } from '../../../../../src/server/runtime/events/node-events.ts';
 import { RequestLoad } from '../../../../../src/server/runtime/events/request-load.ts';
+import { NodeMetrics } from '../../../../../src/server/runtime/metrics/node-metrics.ts';
 
 const silent = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
