@@ -1,6 +1,6 @@
 /**
- * One project for each tier (`vitest --project unit`). `scripts/test.mjs` sets the variables below; without them
- * vitest runs the long tests too, and assumes that the machine lacks nothing.
+ * One project for each tier (`vitest --project unit`). `scripts/test.mjs` sets the variables below; without
+ * them vitest runs the long tests too, and assumes that the machine lacks nothing.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,12 +18,15 @@ const MODULE_CACHE =
   OUTCOMES_FILE === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: `${OUTCOMES_FILE}.modules` };
 
 /**
- * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS, each process
- * would parse that file, which takes 60 ms.
+ * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS,
+ * each process would parse that file, which takes 60 ms.
  */
 const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 
-/** With V8's defaults, garbage collection takes an eighth of the time, and its threads compete with the other workers. */
+/**
+ * With V8's defaults, garbage collection takes an eighth of the time, and its threads compete with the other
+ * workers.
+ */
 const LESS_GC = ['--max-semi-space-size=64', '--single-threaded-gc'];
 
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
@@ -49,7 +52,8 @@ function projectsOf(tier: Tier) {
   const joined = SHORT ? tier.shortGroup : undefined;
   const test = {
     name,
-    // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests import.
+    // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests
+    // import.
     alias: { quorate: path.join(import.meta.dirname, 'src/client/index.ts') },
     include: [`${directoryOf(tier)}/**/*.test.ts`],
     exclude: [...nested, ...(SHORT ? filesOf(tier, ONLY_LONG) : [])],
@@ -91,7 +95,8 @@ if (missing !== undefined) throw new Error(`test file not found: ${missing}`);
 export default defineConfig({
   test: {
     pool: 'forks',
-    // A worker often waits for timers, disks and processes. A third one uses that time, where no times are judged.
+    // A worker often waits for timers, disks and processes. A third one uses that time, where no times are
+    // judged.
     maxWorkers: SHORT ? 3 : 2,
     experimental: MODULE_CACHE,
     // `vitest --watch` still watches. Without this, so would `npm run test:unit` on a terminal.

@@ -36,7 +36,10 @@ function clientAddressOf(proc) {
   return String(file.client ?? '127.0.0.1:7400');
 }
 
-/** Finds a quorate command, which is not process 1 under an init process or an entrypoint script. @param {string} command */
+/**
+ * Finds a quorate command, which is not process 1 under an init process or an entrypoint script.
+ * @param {string} command
+ */
 function findProcess(command) {
   const pattern = new RegExp(`^\\S*node .*quorate(?:\\.js)? (?:-.* )?${command} `, 'u');
   return readdirSync('/proc')
@@ -49,7 +52,8 @@ const node = findProcess('start');
 if (node === undefined && findProcess('[a-z]+') !== undefined) process.exit(0);
 if (node === undefined) throw new Error('quorate is not running in this container');
 
-// Linux routes a connection to a wildcard address to loopback. A node with TLS responds to plain HTTP with 426.
+// Linux routes a connection to a wildcard address to loopback. A node with TLS responds to plain HTTP
+// with 426.
 get(`http://${clientAddressOf(node)}/livez`, { headers: { host: 'localhost' } }, ({ statusCode }) =>
   process.exit(statusCode === 200 || statusCode === 426 ? 0 : 1),
 );

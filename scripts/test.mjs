@@ -1,8 +1,9 @@
 /**
  * The test commands: `npm test`, `npm run test:full`, and `npm run test:full -- TIER`.
  *
- * A failed step does not prevent later steps, unless they need the build. The last line is exactly `N passed, N
- * failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed, and 2 for wrong arguments.
+ * A failed step does not prevent later steps, unless they need the build. The last line is exactly
+ * `N passed, N failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed, and 2
+ * for wrong arguments.
  * @typedef {import('../test/support/suite/capabilities.mjs').CapabilityName} CapabilityName
  * @typedef {import('../test/support/suite/capabilities.mjs').Lacks} Lacks
  * @typedef {import('../test/support/suite/summary.mjs').Outcome} Outcome
@@ -40,7 +41,10 @@ As root on Debian, this installs the packages that the tests need, and names the
 process.exitCode = await main();
 handBack();
 
-/** After root has run in the checkout of another user, that user must be able to replace the build and the caches. */
+/**
+ * After root has run in the checkout of another user, that user must be able to replace the build and the
+ * caches.
+ */
 function handBack() {
   const { uid, gid } = statSync(ROOT);
   if (process.getuid?.() !== 0 || uid === 0) return;
@@ -142,7 +146,8 @@ function printMachine(wanted, lacks) {
 
 /**
  * Checks what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
- * @param {readonly CapabilityName[]} wanted @param {(lacks: Lacks, env: Env) => Promise<readonly Outcome[]>} use
+ * @param {readonly CapabilityName[]} wanted
+ * @param {(lacks: Lacks, env: Env) => Promise<readonly Outcome[]>} use
  */
 async function withMachine(wanted, use) {
   /** @type {Partial<Record<CapabilityName, string>>} */
@@ -174,7 +179,11 @@ async function withMachine(wanted, use) {
   return { outcomes, lacks };
 }
 
-/** @param {readonly import('../test/support/suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */
+/**
+ * @param {readonly import('../test/support/suite/tiers.mjs').Tier[]} tiers
+ * @param {Env} env
+ * @returns {Promise<readonly Outcome[]>}
+ */
 async function runTests(tiers, env) {
   heading('tests');
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
@@ -208,7 +217,12 @@ function outcomeOf(title, code) {
   };
 }
 
-/** @param {string} program @param {readonly string[]} args @param {Env} [env] @returns {Promise<number>} its exit code */
+/**
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {Env} [env]
+ * @returns {Promise<number>} its exit code
+ */
 function execute(program, args, env = {}) {
   return new Promise((resolve) => {
     const child = spawn(program, args, {

@@ -1,6 +1,7 @@
 /**
- * Copies pages from the repository, with everything that they link to. As on GitHub, a link to a source file shows its
- * code, and a link to a directory shows its README or its files. The site therefore needs no repository URL.
+ * Copies pages from the repository, with everything that they link to. As on GitHub, a link to a source file
+ * shows its code, and a link to a directory shows its README or its files. The site therefore needs no
+ * repository URL.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -68,7 +69,10 @@ function markdownOf(file) {
   return `${header}${fence}${language}\n${text.trimEnd()}\n${fence}\n`;
 }
 
-/** Lists the files of a directory. Only those for users get links, which keeps the test suite off the site. @param {string} directory */
+/**
+ * Lists the files of a directory. Only those for users get links, which keeps the test suite off the site.
+ * @param {string} directory
+ */
 function listFiles(directory) {
   return readdirSync(path.join(ROOT, directory))
     .filter((name) => !/^(?:\..*|README\.md|node_modules|dist|package-lock\.json)$/u.test(name))

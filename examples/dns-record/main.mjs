@@ -1,4 +1,7 @@
-/** Runs CoreDNS, three nodes and three candidates, makes the leading one fail, and asks for the name. See README.md. */
+/**
+ * Runs CoreDNS, three nodes and three candidates, makes the leading one fail, and asks for the name. See
+ * README.md.
+ */
 import { Resolver } from 'node:dns/promises';
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
@@ -66,7 +69,11 @@ try {
   await store.dispose();
 }
 
-/** Asks CoreDNS until its answer is the expected one. @param {string} event @param {(answer: string) => boolean} isExpected */
+/**
+ * Asks CoreDNS until its answer is the expected one.
+ * @param {string} event
+ * @param {(answer: string) => boolean} isExpected
+ */
 async function expectAnswer(event, isExpected) {
   const begunAt = performance.now();
   const answer = await waitFor(`the answer after "${event}"`, async () => {

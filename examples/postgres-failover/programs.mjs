@@ -14,7 +14,9 @@ import { Leftovers } from '../../test/support/harness/leftovers.mjs';
 
 const MAX_PRINTED = 3_000;
 
-/** Runs Debian's programs in a temporary directory. They end with this process, and the directory is removed. */
+/**
+ * Runs Debian's programs in a temporary directory. They end with this process, and the directory is removed.
+ */
 export class Programs {
   /** @readonly */ dir;
   #user;

@@ -17,7 +17,9 @@ export class Writer {
   #psql;
   #stopped = false;
 
-  /** @param {() => import('node:child_process').ChildProcessWithoutNullStreams} psql connects to the database */
+  /**
+   * @param {() => import('node:child_process').ChildProcessWithoutNullStreams} psql connects to the database
+   */
   constructor(psql) {
     this.#psql = psql;
     void this.#write();

@@ -8,7 +8,9 @@ const Invoice = v.object({ totalCents: v.number() });
 const InvoiceJob = v.object({ orderId: v.string(), traceContext: v.record(v.string(), v.string()) });
 
 export interface Orders {
-  /** Stores an order and its invoice job atomically. Returns false if the ID exists, so it is safe to retry. */
+  /**
+   * Stores an order and its invoice job atomically. Returns false if the ID exists, so it is safe to retry.
+   */
   place(id: string, order: v.InferOutput<typeof Order>): Promise<boolean>;
   invoice(id: string): Promise<v.InferOutput<typeof Invoice> | undefined>;
   config(): v.InferOutput<typeof Config> | undefined;

@@ -4,8 +4,8 @@ import { context, type Span, SpanKind, SpanStatusCode, trace } from '@openteleme
 import { QuorateError, type TracedCall } from 'quorate';
 
 /**
- * Creates an OpenTelemetry span for each Quorate call, until the returned function is called. `includeKeys` also exports
- * keys and error messages, which may contain personal data.
+ * Creates an OpenTelemetry span for each Quorate call, until the returned function is called. `includeKeys`
+ * also exports keys and error messages, which may contain personal data.
  */
 export function traceQuorate({ includeKeys = false } = {}): () => void {
   const tracer = trace.getTracer('quorate');

@@ -34,7 +34,10 @@ async function startCopy(options) {
   return await serve(createApp(own, { secret: 'test', ...options }));
 }
 
-/** Serves an application until the test ends, and returns its address. @param {import('express').Express} app */
+/**
+ * Serves an application until the test ends, and returns its address.
+ * @param {import('express').Express} app
+ */
 async function serve(app) {
   const server = app.listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
@@ -43,7 +46,10 @@ async function serve(app) {
   return `http://127.0.0.1:${typeof address === 'object' ? address?.port : address}`;
 }
 
-/** Makes a first visit, and returns the options of `fetch` for further requests of its session. @param {string} url */
+/**
+ * Makes a first visit, and returns the options of `fetch` for further requests of its session.
+ * @param {string} url
+ */
 async function firstVisit(url) {
   const response = await fetch(`${url}/visits`);
   expect(await response.json()).toBe(1);
@@ -55,7 +61,11 @@ async function get(url, options) {
   return await (await fetch(url, options)).json();
 }
 
-/** Resolves when a key under the prefix was deleted after the revision. @param {string} prefix @param {number} revision */
+/**
+ * Resolves when a key under the prefix was deleted after the revision.
+ * @param {string} prefix
+ * @param {number} revision
+ */
 async function deletion(prefix, revision) {
   for await (const _ of db.watch({ prefix }, { filter: 'deletes', from: revision + 1 })) return;
 }

@@ -4,10 +4,15 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 export const BRIDGE = 'switch';
-/** The shell is the first process of the host. It exits when its input closes, and the kernel then kills all others. */
+/**
+ * The shell is the first process of the host. It exits when its input closes, and the kernel then kills all
+ * others.
+ */
 const NAMESPACES = ['--net', '--uts', '--pid', '--mount-proc', '--kill-child', 'sh', '-s'];
 
-/** A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge. */
+/**
+ * A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge.
+ */
 export class Host {
   /** @readonly */ name;
   #options;
@@ -18,7 +23,8 @@ export class Host {
 
   /**
    * @param {string} name
-   * @param {{ address: string, script: string, env: Record<string, string>, onLine: (line: string) => void }} options
+   * @param {{ address: string, script: string, env: Record<string, string>, onLine: (line: string) => void }}
+   *   options
    */
   constructor(name, options) {
     this.name = name;
@@ -62,12 +68,19 @@ export class Host {
     ip(`link set ${this.#cable} ${state}`);
   }
 
-  /** Asks the kernel, so the result is correct for a host that is isolated or frozen, too. @param {string} address */
+  /**
+   * Asks the kernel, so the result is correct for a host that is isolated or frozen, too.
+   * @param {string} address
+   */
   has(address) {
     return this.#child !== null && readProc(`${this.#child.pid}/net/fib_trie`).includes(`|-- ${address}\n`);
   }
 
-  /** Signals the programs of this host. @param {NodeJS.Signals} signal @param {string} [argument] only those that have it */
+  /**
+   * Signals the programs of this host.
+   * @param {NodeJS.Signals} signal
+   * @param {string} [argument] only those that have it
+   */
   signal(signal, argument) {
     const [shell] = childrenOf(this.#child?.pid);
     for (const pid of descendantsOf(shell)) {

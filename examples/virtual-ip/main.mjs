@@ -1,4 +1,7 @@
-/** Runs hold-address.sh on three hosts in network namespaces, makes its holder fail, and checks the result. See README.md. */
+/**
+ * Runs hold-address.sh on three hosts in network namespaces, makes its holder fail, and checks the result.
+ * See README.md.
+ */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { symlink } from 'node:fs/promises';
@@ -62,7 +65,8 @@ if (process.env['HAS_OWN_NETWORK'] === undefined) {
   process.exit(spawnSync('setpriv', command, { stdio: 'inherit', env }).status ?? 1);
 }
 ip('link set lo up');
-// A bridge would otherwise take the hardware address of one of its cables, and change it when a host is switched off.
+// A bridge would otherwise take the hardware address of one of its cables, and change it when a host is
+// switched off.
 ip(`link add ${BRIDGE} address 02:00:00:00:00:01 type bridge`);
 ip(`address add ${OUTSIDE}/24 dev ${BRIDGE}`);
 ip(`link set ${BRIDGE} up`);
@@ -150,7 +154,10 @@ function holders() {
   return hosts.filter((host) => host.has(VIRTUAL_IP));
 }
 
-/** Waits until a client gets a response at the address from another host than `failed`. @param {Host} [failed] */
+/**
+ * Waits until a client gets a response at the address from another host than `failed`.
+ * @param {Host} [failed]
+ */
 async function nextHolder(failed) {
   const ask = async () => {
     const options = { agent: false, signal: AbortSignal.timeout(500) };

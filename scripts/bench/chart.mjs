@@ -1,4 +1,6 @@
-/** Draws ratios to etcd as SVG bars on a logarithmic axis. A bar points to the right where Quorate is better. */
+/**
+ * Draws ratios to etcd as SVG bars on a logarithmic axis. A bar points to the right where Quorate is better.
+ */
 import { median } from '../../test/support/trials/figures.mjs';
 
 /**
@@ -38,7 +40,11 @@ const STYLE = `
     .mark { stroke: #e6edf3 }
   }`;
 
-/** Sorts the bars from the largest win to the largest loss. @param {string} title @param {readonly Bar[]} bars */
+/**
+ * Sorts the bars from the largest win to the largest loss.
+ * @param {string} title
+ * @param {readonly Bar[]} bars
+ */
 export function chart(title, bars) {
   const bottom = HEAD_HEIGHT + bars.length * ROW_HEIGHT;
   const sorted = bars.toSorted((a, b) => xOf(b, median(b.ratios)) - xOf(a, median(a.ratios)));

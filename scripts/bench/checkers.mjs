@@ -1,10 +1,10 @@
 /**
- * Measures the speed of the linearizability checkers on generated legal histories of concurrent clients: `npm run build
- * && node scripts/bench/checkers.mjs --operations 1000000`.
+ * Measures the speed of the linearizability checkers on generated legal histories of concurrent clients: `npm
+ * run build && node scripts/bench/checkers.mjs --operations 1000000`.
  *
- * The replay checks this number of operations; the search, and both together, check a tenth of it. Half of the
- * operations are reads. Values repeat, so a read's value alone does not determine its position. Exits with 1 if a
- * verdict is not `legal`.
+ * The replay checks this number of operations; the search, and both together, check a tenth of it. Half of
+ * the operations are reads. Values repeat, so a read's value alone does not determine its position. Exits
+ * with 1 if a verdict is not `legal`.
  */
 import { parseArgs } from 'node:util';
 
@@ -101,13 +101,20 @@ function execution(count, keyCount, clientCount) {
 /** @type {string[][]} */
 const rows = [['who', 'operations', 'keys', 'clients', 'open at once', 'verdict', 'CPU s']];
 
-/** The average number of open operations over the time of the history. @param {readonly ClientOperation[]} history */
+/**
+ * The average number of open operations over the time of the history.
+ * @param {readonly ClientOperation[]} history
+ */
 function openAtOnce(history) {
   const openMs = history.reduce((sum, { callMs, returnMs }) => sum + returnMs - callMs, 0);
   return figure(openMs / history.length);
 }
 
-/** @param {string} who @param {readonly [number, number, number]} size @param {(made: ReturnType<typeof execution>) => string} check */
+/**
+ * @param {string} who
+ * @param {readonly [number, number, number]} size
+ * @param {(made: ReturnType<typeof execution>) => string} check
+ */
 function measure(who, [count, keyCount, clientCount], check) {
   const made = execution(count, keyCount, clientCount);
   const before = process.cpuUsage();

@@ -1,6 +1,6 @@
 /**
- * Applies one disk fault to real nodes that serve 20 registrations, a lock whose holder has died, and a client that
- * alternates puts and gets. Prints one line of JSON for each fault.
+ * Applies one disk fault to real nodes that serve 20 registrations, a lock whose holder has died, and a
+ * client that alternates puts and gets. Prints one line of JSON for each fault.
  *
  *   node scripts/bench/disk-faults.mjs [--checkout BUILT_CHECKOUT] [FAULT...]
  */
@@ -109,7 +109,12 @@ function firstCompletedAt(calls) {
   return Math.min(...calls.filter(({ isPut }) => isPut).map(({ at, tookMs }) => at + tookMs));
 }
 
-/** Returns when each key was deleted. @param {import('quorate').Db} db @param {number} from @param {AbortSignal} signal */
+/**
+ * Returns when each key was deleted.
+ * @param {import('quorate').Db} db
+ * @param {number} from
+ * @param {AbortSignal} signal
+ */
 async function recordDeletions(db, from, signal) {
   /** @type {Map<string, number>} */
   const deletedAt = new Map();
@@ -119,7 +124,11 @@ async function recordDeletions(db, from, signal) {
   return deletedAt;
 }
 
-/** Sends ten calls per second without waiting for responses. @param {import('quorate').Db} db @param {AbortSignal} signal */
+/**
+ * Sends ten calls per second without waiting for responses.
+ * @param {import('quorate').Db} db
+ * @param {AbortSignal} signal
+ */
 async function callRepeatedly(db, signal) {
   /** @type {Promise<{ isPut: boolean, isServed: boolean, at: number, tookMs: number }>[]} */
   const calls = [];

@@ -91,7 +91,10 @@ function isFigureName(name) {
   return name in FIGURES;
 }
 
-/** The compared figures for which less is better, and what each measures. @type {Partial<Record<FigureName, string>>} */
+/**
+ * The compared figures for which less is better, and what each measures.
+ * @type {Partial<Record<FigureName, string>>}
+ */
 export const COSTS = {
   killMs: 'time',
   freezeMs: 'time',

@@ -1,11 +1,12 @@
 /**
- * Profiles the nodes and one SDK client process in each phase of the fleet workload, and prints the hottest functions.
+ * Profiles the nodes and one SDK client process in each phase of the fleet workload, and prints the hottest
+ * functions.
  *
  *   npm run --silent build && node scripts/bench/fleet-profile.mjs --clients 2000 --out /tmp/profiles
  *
- * `--phases` selects among steady, change, freeze and kill. `--go` uses etcd's Go client, and profiles only the nodes.
- * `--checkout` names another built checkout. The profile of a fault ends when the change has reached every client, and
- * omits the failed leader.
+ * `--phases` selects among steady, change, freeze and kill. `--go` uses etcd's Go client, and profiles only
+ * the nodes. `--checkout` names another built checkout. The profile of a fault ends when the change has
+ * reached every client, and omits the failed leader.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -1,9 +1,11 @@
 /**
- * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a SIGKILL.
+ * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a
+ * SIGKILL.
  *
  *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--processes 2] [--pause-seconds 30] [--checkout ../before]
  *
- * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart deleted a registration, or if a change did not reach every client.
+ * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart
+ * deleted a registration, or if a change did not reach every client.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -72,7 +74,12 @@ async function restartAll() {
   await cluster.startAll();
 }
 
-/** All times count from the first signal. @param {Fleet} fleet @param {string} name @param {() => Promise<void>} restart */
+/**
+ * All times count from the first signal.
+ * @param {Fleet} fleet
+ * @param {string} name
+ * @param {() => Promise<void>} restart
+ */
 async function measure(fleet, name, restart) {
   const before = { deleted: fleet.deleted, losses: fleet.losses };
   const since = epochMs();

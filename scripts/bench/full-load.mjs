@@ -3,8 +3,8 @@
  *
  *   npm run --silent build && node scripts/bench/full-load.mjs --minutes 60
  *
- * A thousand puts and gets are outstanding at all times. Prints one line per minute. Exits with 1 if a term changed or
- * a request failed, and then prints all warnings of the nodes.
+ * A thousand puts and gets are outstanding at all times. Prints one line per minute. Exits with 1 if a term
+ * changed or a request failed, and then prints all warnings of the nodes.
  */
 import { parseArgs } from 'node:util';
 

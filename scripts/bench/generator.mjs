@@ -1,4 +1,7 @@
-/** Starts a load generator and reads its output. Processor time is measured exactly for the generator's window. */
+/**
+ * Starts a load generator and reads its output. Processor time is measured exactly for the generator's
+ * window.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -89,7 +92,9 @@ export class Generator {
   }
 
   /**
-   * Returns the first acknowledgement of a put that began at `since` or later. @param {number} since @param {number}
+   * Returns the first acknowledgement of a put that began at `since` or later.
+   * @param {number} since
+   * @param {number}
    * timeoutMs
    */
   async firstAck(since, timeoutMs) {
@@ -120,8 +125,11 @@ export class Generator {
 }
 
 /**
- * @param {import('./contenders/list.mjs').Contender} contender @param {string} name @param {readonly string[]} targets
- * @param {Partial<Order>} order what differs from the defaults @param {readonly number[]} [serverPids] whose processor time counts
+ * @param {import('./contenders/list.mjs').Contender} contender
+ * @param {string} name
+ * @param {readonly string[]} targets
+ * @param {Partial<Order>} order what differs from the defaults
+ * @param {readonly number[]} [serverPids] whose processor time counts
  */
 export async function generate(contender, name, targets, order, serverPids = []) {
   const command = contender.generator === undefined ? [process.execPath, LOAD] : await contender.generator();
@@ -133,8 +141,9 @@ export async function generate(contender, name, targets, order, serverPids = [])
 }
 
 /**
- * Runs one load after another in the same Node.js process. Real clients run for a long time, and a new process would
- * spend most of a short window on compiling the SDK. A generator in Go needs no such care, and is started each time.
+ * Runs one load after another in the same Node.js process. Real clients run for a long time, and a new
+ * process would spend most of a short window on compiling the SDK. A generator in Go needs no such care, and
+ * is started each time.
  */
 export class WarmGenerator {
   #name;

@@ -4,7 +4,8 @@ import { WebSocket } from 'ws';
 /**
  * @typedef {{ functionName: string, url: string, lineNumber: number }} CallFrame
  * @typedef {{ id: number, callFrame: CallFrame, children?: readonly number[] }} ProfileNode
- * @typedef {{ nodes: readonly ProfileNode[], samples: readonly number[], timeDeltas: readonly number[], startTime: number, endTime: number }} Profile times in microseconds
+ * @typedef {{ nodes: readonly ProfileNode[], samples: readonly number[], timeDeltas: readonly number[],
+ *   startTime: number, endTime: number }} Profile times in microseconds
  */
 
 const INTERVAL_US = 250;

@@ -8,7 +8,9 @@ const DRAWS = 1 << 18;
 const MAX_TXN = { puts: 100, bytes: 512 * 1_024 };
 
 /**
- * Created once. In an overload this would be a tenth of the generator's work, and the nodes need the processors. @type
+ * Created once. In an overload this would be a tenth of the generator's work, and the nodes need the
+ * processors.
+ * @type
  * {string[]}
  */
 const KEYS = [];
@@ -22,7 +24,10 @@ export function keyOf(number) {
   return key;
 }
 
-/** Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing). @param {number} number */
+/**
+ * Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing).
+ * @param {number} number
+ */
 export function scattered(number) {
   return Math.imul(number, 0x9e_37_79_b1) >>> 0;
 }
@@ -32,7 +37,11 @@ export function putsPerTxn(valueBytes) {
   return Math.max(1, Math.min(MAX_TXN.puts, Math.floor(MAX_TXN.bytes / valueBytes)));
 }
 
-/** @param {import('./load.mjs').Order['keys']} kind @param {number} first of sequential ones @returns {() => number} */
+/**
+ * @param {import('./load.mjs').Order['keys']} kind
+ * @param {number} first of sequential ones
+ * @returns {() => number}
+ */
 export function keyChooser(kind, first) {
   switch (kind) {
     case 'sequential': {

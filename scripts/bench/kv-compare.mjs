@@ -1,6 +1,6 @@
 /**
- * Compares the state machine's speed in this tree with another tree's. Both run alternately in one run, because ratios
- * depend less on the machine than absolute numbers.
+ * Compares the state machine's speed in this tree with another tree's. Both run alternately in one run,
+ * because ratios depend less on the machine than absolute numbers.
  *
  *   git worktree add /tmp/before COMMIT && npx tsc … (both trees built)
  *   node --expose-gc scripts/bench/kv-compare.mjs --before /tmp/before/dist/kv/index.js
@@ -73,7 +73,9 @@ for (const [what, each] of ratios) {
 process.stdout.write(`${table(rows)}\n`);
 
 /**
- * Returns the processor time of each workload in µs. The workloads run one after the other on one state machine. @param
+ * Returns the processor time of each workload in µs. The workloads run one after the other on one state
+ * machine.
+ * @param
  * {string} file
  */
 async function measured(file) {

@@ -1,7 +1,8 @@
 /**
- * Measures the state machine alone, one call at a time: `npm run build && node --expose-gc scripts/bench/kv.mjs`. Keys
- * of 16 B and values of 256 B are views of blocks of 100 writes, as they are when read from the log. With `--budget
- * 16`, values beyond 16 MiB are in a scratch file.
+ * Measures the state machine alone, one call at a time:
+ * `npm run build && node --expose-gc scripts/bench/kv.mjs`. Keys of 16 B and values of 256 B are views of
+ * blocks of 100 writes, as they are when read from the log. With `--budget 16`, values beyond 16 MiB are in a
+ * scratch file.
  */
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -60,7 +61,12 @@ function newMachine() {
   });
 }
 
-/** @param {StateMachine} into @param {string} what @param {number} count @param {(i: number) => number} pick */
+/**
+ * @param {StateMachine} into
+ * @param {string} what
+ * @param {number} count
+ * @param {(i: number) => number} pick
+ */
 function writes(into, what, count, pick) {
   let spentUs = 0;
   let worstMs = 0;
@@ -105,7 +111,12 @@ function counters(what) {
   timed(what, 1_000, () => void machine.apply(machine.appliedIndex + 1, 0, requests), requests.length);
 }
 
-/** @param {string} what @param {number} times @param {() => void} call @param {number} [size] what one call does */
+/**
+ * @param {string} what
+ * @param {number} times
+ * @param {() => void} call
+ * @param {number} [size] what one call does
+ */
 function timed(what, times, call, size = 1) {
   const cpu = process.cpuUsage();
   for (let i = 0; i < times; i++) call();
@@ -113,15 +124,18 @@ function timed(what, times, call, size = 1) {
 }
 
 /**
- * The processor time of all threads, including garbage collection. Unlike elapsed time, it hardly depends on other
- * processes. @param {NodeJS.CpuUsage} since
+ * The processor time of all threads, including garbage collection. Unlike elapsed time, it hardly depends on
+ * other processes. @param {NodeJS.CpuUsage} since
  */
 function cpuUs(since) {
   const { user, system } = process.cpuUsage(since);
   return user + system;
 }
 
-/** @param {{ keysOnly?: boolean, countOnly?: boolean, start?: Uint8Array }} options @returns {import('../../src/kv/contract/operation-and-query-types.ts').ScanQuery} */
+/**
+ * @param {{ keysOnly?: boolean, countOnly?: boolean, start?: Uint8Array }} options
+ * @returns {import('../../src/kv/contract/operation-and-query-types.ts').ScanQuery}
+ */
 function scanOf({ keysOnly = false, countOnly = false, start = new Uint8Array(0) }) {
   const range = { start, end: new Uint8Array(0) };
   return { type: 'scan', range, limit: 0, reverse: false, keysOnly, countOnly };

@@ -1,13 +1,15 @@
 /**
- * The load generator, a separate process. Reads one order (JSON) from its argument and prints lines for generator.mjs:
- * `begin` and `end` around the measured window, `ack NUMBER BEGUN ANSWERED` for each put if the order asks for it, and
- * finally the result as JSON. Ends early when its standard input does. drivers/etcd-load.go does the same in Go.
+ * The load generator, a separate process. Reads one order (JSON) from its argument and prints lines for
+ * generator.mjs: `begin` and `end` around the measured window, `ack NUMBER BEGUN ANSWERED` for each put if
+ * the order asks for it, and finally the result as JSON. Ends early when its standard input does.
+ * drivers/etcd-load.go does the same in Go.
  * @typedef {object} Driver
  * @property {(key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>} put
  * @property {(key: string) => Promise<unknown>} [get] linearizable
  * @property {(key: string) => Promise<unknown>} [localGet] from one node's own state
  * @property {() => Promise<unknown>} [lock] waits for the one lock that all clients want, and releases it
- * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once it has begun
+ * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once
+ *   it has begun
  * @property {() => Promise<unknown>} close
  *
  * @typedef {(targets: readonly string[], checkout?: string) => Promise<Driver>} OpenDriver
@@ -34,9 +36,11 @@
  * @property {number} count above 0: end after so many requests
  * @property {boolean} tellAcks
  * @property {number} watchers of all keys, in the same client
- * @property {boolean} [awaitsMore] after the result, further orders are read from standard input, one on each line. Not in Go
+ * @property {boolean} [awaitsMore] after the result, further orders are read from standard input, one on each
+ *   line. Not in Go
  *
- * @typedef {{ seconds: number, early: number, offered: number, done: number, failed: number, p50Ms: number, p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number }} Result
+ * @typedef {{ seconds: number, early: number, offered: number, done: number, failed: number, p50Ms: number,
+ *   p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number }} Result
  */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
@@ -46,7 +50,8 @@ import { keyChooser, keyOf } from './keys.mjs';
 import { stamped, WatchLoad } from './watch-load.mjs';
 
 /**
- * Loaded on demand, so that a driver's cost does not affect the others. @type {Readonly<Record<string, () => Promise<{
+ * Loaded on demand, so that a driver's cost does not affect the others.
+ * @type {Readonly<Record<string, () => Promise<{
  * open: OpenDriver }>>>}
  */
 const DRIVERS = {
@@ -145,15 +150,16 @@ class Load {
   /** Sends the next request as soon as the last one is answered. @param {Driver} driver */
   async #askAnew(driver) {
     while (!this.#isOver()) {
-      // After an immediate rejection, this lets the event loop read responses. Otherwise the loop would never yield.
+      // After an immediate rejection, this lets the event loop read responses. Otherwise the loop would never
+      // yield.
       if (!(await this.#request(driver))) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
   /**
-   * Limits unanswered requests to those that begin within one timeout; further ones count as offered and rejected. Also
-   * limits the requests of one turn to those of ten milliseconds: otherwise a generator that is late would never read a
-   * response.
+   * Limits unanswered requests to those that begin within one timeout; further ones count as offered and
+   * rejected. Also limits the requests of one turn to those of ten milliseconds: otherwise a generator that
+   * is late would never read a response.
    */
   async #openLoop() {
     const startedAt = performance.now();
@@ -176,8 +182,8 @@ class Load {
   }
 
   /**
-   * Updates the counters. Resolves to false if the request failed. It is not an async function: in an overload most
-   * requests are rejected, and the nodes need the processors.
+   * Updates the counters. Resolves to false if the request failed. It is not an async function: in an
+   * overload most requests are rejected, and the nodes need the processors.
    * @param {Driver} driver @returns {Promise<boolean>}
    */
   #request(driver) {

@@ -1,7 +1,8 @@
 /**
- * Measures what many clients and watches cost the leader: its memory, and the latency of puts. Also measures how long
- * writes fail after a leader was killed while the other nodes have as many clients. `npm run build && node
- * scripts/bench/many-clients.mjs` takes about two minutes, and needs Linux and 20,000 open files (`ulimit -n`).
+ * Measures what many clients and watches cost the leader: its memory, and the latency of puts. Also measures
+ * how long writes fail after a leader was killed while the other nodes have as many clients.
+ * `npm run build && node scripts/bench/many-clients.mjs` takes about two minutes, and needs Linux and 20,000
+ * open files (`ulimit -n`).
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -67,7 +68,9 @@ async function measure({ connections, watchesEach }) {
 }
 
 /**
- * Starts the connections in another process, and resolves when all are open. @param {string} address @param {number}
+ * Starts the connections in another process, and resolves when all are open.
+ * @param {string} address
+ * @param {number}
  * connections @param {number} watchesEach
  */
 async function gather(address, connections, watchesEach) {

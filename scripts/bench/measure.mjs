@@ -15,8 +15,8 @@ import { PHASES } from './workloads.mjs';
 const FILL_TXN_PUTS = 100;
 
 /**
- * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so it does not
- * discard the other figures.
+ * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so
+ * it does not discard the other figures.
  * @param {Turn} turn @param {readonly Workload[]} workloads
  */
 export async function* measure(turn, workloads) {

@@ -4,8 +4,10 @@ import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 
 /**
- * @typedef {{ servers: readonly number[], client: number, busy: number, all: number }} CpuReading milliseconds since the start of each
- * @typedef {{ serverMs: readonly number[], serversMs: number, clientMs: number, othersPercent: number }} CpuShare others: of all processor time there was
+ * @typedef {{ servers: readonly number[], client: number, busy: number, all: number }} CpuReading
+ *   milliseconds since the start of each
+ * @typedef {{ serverMs: readonly number[], serversMs: number, clientMs: number, othersPercent: number }}
+ *   CpuShare others: of all processor time there was
  */
 
 /** The unit of processor time in /proc. */
@@ -15,7 +17,9 @@ const GIB = 2 ** 30;
 const DAY_MS = 86_400_000;
 
 /**
- * Synchronous, so that all values are of the same moment. @param {readonly number[]} serverPids @param {number}
+ * Synchronous, so that all values are of the same moment.
+ * @param {readonly number[]} serverPids
+ * @param {number}
  * clientPid @returns {CpuReading}
  */
 export function readCpu(serverPids, clientPid) {
@@ -37,15 +41,15 @@ export function cpuBetween(before, after) {
   const serversMs = serverMs.reduce((sum, each) => sum + each, 0);
   const clientMs = after.client - before.client;
   const othersMs = after.busy - before.busy - serversMs - clientMs;
-  // The ticks of the machine and of the processes are counted at different moments, so the difference can be slightly
-  // negative.
+  // The ticks of the machine and of the processes are counted at different moments, so the difference can be
+  // slightly negative.
   const othersPercent = Math.max(0, (100 * othersMs) / (after.all - before.all));
   return { serverMs, serversMs, clientMs, othersPercent };
 }
 
 /**
- * Returns a function. It returns the share of the process's processor time since now that its first thread used: in
- * Node, the event loop. @param {number} pid
+ * Returns a function. It returns the share of the process's processor time since now that its first thread
+ * used: in Node, the event loop. @param {number} pid
  */
 export function watchLoopShare(pid) {
   const loopMs = () => processMs(pid, `task/${pid}/stat`);
@@ -62,7 +66,8 @@ function processMs(pid, file = 'stat') {
 }
 
 /**
- * The processor time of the living threads of these processes. It is exact, where ticks are too coarse for an idle one.
+ * The processor time of the living threads of these processes. It is exact, where ticks are too coarse for an
+ * idle one.
  * @param {readonly number[]} pids
  */
 export function exactCpuMs(pids) {
@@ -80,7 +85,10 @@ function writtenBytes(pids) {
   return each.reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/** Returns a function. It returns the mean rate at which each process has written since now. @param {readonly number[]} pids */
+/**
+ * Returns a function. It returns the mean rate at which each process has written since now.
+ * @param {readonly number[]} pids
+ */
 export function watchGibPerDay(pids) {
   const before = writtenBytes(pids);
   const begunAt = performance.now();

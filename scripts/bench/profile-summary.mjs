@@ -20,7 +20,12 @@ export function byFunction(profile) {
   });
 }
 
-/** The largest is first. @param {Profile} profile @param {(frame: CallFrame) => string} nameOf @returns {Share[]} */
+/**
+ * The largest is first.
+ * @param {Profile} profile
+ * @param {(frame: CallFrame) => string} nameOf
+ * @returns {Share[]}
+ */
 function shares({ nodes, samples, timeDeltas }, nameOf) {
   const names = new Map(nodes.map((node) => [node.id, nameOf(node.callFrame)]));
   /** @type {Map<string, number>} */

@@ -1,6 +1,6 @@
 /**
- * Shows how the processor time of an operation is divided. Profiles the leader, a follower and the client under one
- * workload, and prints the time by stage and by function.
+ * Shows how the processor time of an operation is divided. Profiles the leader, a follower and the client
+ * under one workload, and prints the time by stage and by function.
  *
  *   npm run --silent build && node scripts/bench/profile.mjs W3 --seconds 5 --out /tmp/profiles
  *
@@ -24,7 +24,8 @@ import { WORKLOADS } from './workloads.mjs';
 
 /**
  * @typedef {import('./inspector.mjs').Profile} Profile
- * @typedef {{ who: string, profile: Profile, loopUs: number, otherThreadsUs: number }} Profiled processor time of an operation
+ * @typedef {{ who: string, profile: Profile, loopUs: number, otherThreadsUs: number }} Profiled processor
+ *   time of an operation
  */
 
 const { values: flags, positionals } = parseArgs({
@@ -97,8 +98,8 @@ async function clientProfile() {
 }
 
 /**
- * The samples show how the event loop's time is divided, and /proc shows the amount. On a busy machine samples alone
- * would include time in which other processes ran.
+ * The samples show how the event loop's time is divided, and /proc shows the amount. On a busy machine
+ * samples alone would include time in which other processes ran.
  * @param {Profiled} profiled
  */
 async function print({ who, profile, loopUs, otherThreadsUs }) {

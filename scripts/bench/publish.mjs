@@ -1,4 +1,6 @@
-/** Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the directory beside it. */
+/**
+ * Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the directory beside it.
+ */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 

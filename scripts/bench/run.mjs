@@ -17,7 +17,8 @@ import { report, utilization } from './report.mjs';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 
 /**
- * @typedef {{ contender: string, workload: string, repeat: number, earlier?: string }} About `earlier`: of a run of that date
+ * @typedef {{ contender: string, workload: string, repeat: number, earlier?: string }} About `earlier`: of a
+ *   run of that date
  * @typedef {About & ({ figures: import('./figure-names.mjs').Figures } | { error: string })} Sample
  *
  * @typedef {object} Run
@@ -36,8 +37,8 @@ import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 /** The largest share of busy windows. A single busy window does not change a median. */
 const MAX_BUSY_SHARE = 0.1;
 /**
- * Variables that are not passed on, so that all contenders run with their defaults. NODE_EXTRA_CA_CERTS alone more than
- * doubles the time of an empty Node.js program.
+ * Variables that are not passed on, so that all contenders run with their defaults. NODE_EXTRA_CA_CERTS alone
+ * more than doubles the time of an empty Node.js program.
  */
 const TUNING = /^(?:(?:NODE|UV|MALLOC|QUORATE|ETCD)_|GLIBC_TUNABLES$|GO(?:GC|MAXPROCS|MEMLIMIT)$)/u;
 const CONTENDER_NAMES = [...Object.keys(CONTENDERS), 'etcd', 'etcd3'];
@@ -118,7 +119,11 @@ async function readRun(file) {
   return JSON.parse(await readFile(file, 'utf8'));
 }
 
-/** All figures of a table must be of one machine, with the same settings. @param {Run} to @param {Run} rest */
+/**
+ * All figures of a table must be of one machine, with the same settings.
+ * @param {Run} to
+ * @param {Run} rest
+ */
 function addRest(to, rest) {
   for (const key of /** @type {const} */ ([
     'machine',
@@ -170,8 +175,11 @@ async function measureAll() {
 }
 
 /**
- * The contenders take turns on each cluster, in alternating order, so that changes of the machine's speed affect all of them.
- * @param {Run} result @param {Awaited<ReturnType<typeof chooseContenders>>} contenders @param {typeof WORKLOADS} workloads
+ * The contenders take turns on each cluster, in alternating order, so that changes of the machine's speed
+ * affect all of them.
+ * @param {Run} result
+ * @param {Awaited<ReturnType<typeof chooseContenders>>} contenders
+ * @param {typeof WORKLOADS} workloads
  */
 async function addSamples(result, contenders, workloads) {
   const settings = {
@@ -179,7 +187,11 @@ async function addSamples(result, contenders, workloads) {
     measureMs: result.seconds * 1_000,
     scale: result.scale,
   };
-  /** @param {(typeof contenders)[number]} contender @param {number} repeat @param {typeof WORKLOADS} chosen */
+  /**
+   * @param {(typeof contenders)[number]} contender
+   * @param {number} repeat
+   * @param {typeof WORKLOADS} chosen
+   */
   const add = async (contender, repeat, chosen) => {
     for await (const sample of measure({ ...contender, ...settings, repeat }, chosen)) {
       result.samples.push(sample);

@@ -1,5 +1,6 @@
 /**
- * Checks that slow disks cause no leader change when another leader would not help. Exits with 1 if the term changes.
+ * Checks that slow disks cause no leader change when another leader would not help. Exits with 1 if the term
+ * changes.
  *
  *   node scripts/bench/slow-disks.mjs --delay-ms 200   # every fsync of every node is delayed
  *   node scripts/bench/slow-disks.mjs                  # random short stalls

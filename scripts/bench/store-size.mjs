@@ -1,6 +1,7 @@
 /**
- * Measures a large store on real nodes: loading, reads, a restart, a backup, its restore, and a node that catches up.
- * Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the results.
+ * Measures a large store on real nodes: loading, reads, a restart, a backup, its restore, and a node that
+ * catches up. Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the
+ * results.
  *
  *   node scripts/bench/store-size.mjs --keys 5000000                                   # 9 GiB of memory, 12 of disk
  *   node scripts/bench/store-size.mjs --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk
@@ -71,7 +72,10 @@ const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
 const env = { NODE_OPTIONS: `--import ${LOOP_PROBE}`, QUORATE_LOOP_PROBE: turns };
 const cluster = await Cluster.start({ name: 'size', nodes: nodeCount, env, cgroup: limit?.dir });
 const db = await cluster.connect({ timeoutMs: 60_000 });
-/** The command of this step while it runs, so that it is measured with the nodes. @type {number | undefined} */
+/**
+ * The command of this step while it runs, so that it is measured with the nodes.
+ * @type {number | undefined}
+ */
 let commandPid;
 try {
   print(COLUMNS);
@@ -239,7 +243,10 @@ function nodePids() {
   return cluster.alive.map(({ pid }) => pid);
 }
 
-/** Returns the longest turn of any node's event loop since this time; 0 if all were short. @param {number} sinceMs */
+/**
+ * Returns the longest turn of any node's event loop since this time; 0 if all were short.
+ * @param {number} sinceMs
+ */
 async function longestTurnMs(sinceMs) {
   const texts = await Promise.all(
     (await readdir(turns)).map((pid) => readFile(path.join(turns, pid), 'utf8')),

@@ -3,7 +3,9 @@ import { percentile } from '../../test/support/trials/figures.mjs';
 /** Each value begins with the time at which its put began, measured by this process's clock. */
 const STAMP_BYTES = 8;
 
-/** Many watches of all keys in one client. Counts the events during the measurement and measures their delay. */
+/**
+ * Many watches of all keys in one client. Counts the events during the measurement and measures their delay.
+ */
 export class WatchLoad {
   #delaysMs = /** @type {number[]} */ ([]);
   #isMeasuring;
@@ -13,7 +15,11 @@ export class WatchLoad {
     this.#isMeasuring = isMeasuring;
   }
 
-  /** Resolves when all watches receive events. @param {import('./load.mjs').Driver} driver @param {number} count */
+  /**
+   * Resolves when all watches receive events.
+   * @param {import('./load.mjs').Driver} driver
+   * @param {number} count
+   */
   async gather({ watch }, count) {
     if (count === 0) return;
     if (watch === undefined) throw new Error('this contender has no watch');

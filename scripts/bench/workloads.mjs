@@ -1,6 +1,6 @@
 /**
- * The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. `run` returns
- * figures by the names in figure-names.mjs.
+ * The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. `run`
+ * returns figures by the names in figure-names.mjs.
  * @typedef {object} Trial
  * @property {string} name of the contender
  * @property {import('./contenders/list.mjs').Contender} contender
@@ -23,10 +23,12 @@
  * @property {number} [nodes] of the cluster, if not three
  * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
  * @property {true} [canDelayFsync] its servers run under contenders/delay-fsync.c
- * @property {true} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election timeout
+ * @property {true} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election
+ *   timeout
  * @property {true} [onlyQuorate]
  * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
- * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and only once
+ * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and
+ *   only once
  */
 import { etcdGenerator } from './contenders/etcd.mjs';
 import { agedStore } from './scenarios/aged-store.mjs';
@@ -44,9 +46,9 @@ import { slowLeader } from './scenarios/slow-leader.mjs';
 import { putsDuringTransfers } from './scenarios/transfers.mjs';
 
 /**
- * The order in which the workloads of one cluster run. The keys are written before `gets`. Single requests follow the
- * concurrent ones, which get the code compiled sooner. Idle cost is measured before the puts, after which the faster
- * contender would have more history in memory.
+ * The order in which the workloads of one cluster run. The keys are written before `gets`. Single requests
+ * follow the concurrent ones, which get the code compiled sooner. Idle cost is measured before the puts,
+ * after which the faster contender would have more history in memory.
  */
 export const PHASES = /** @type {const} */ ([
   'new',
@@ -142,7 +144,8 @@ export const WORKLOADS = [
   withSlowLeader('F3', 1_500),
   steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
-  // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
+  // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other
+  // workloads.
   {
     ...steady('E1', '64 concurrent puts with a 0.5 s TTL', {
       outstanding: 64,
@@ -215,26 +218,45 @@ export const WORKLOADS = [
   })),
 ];
 
-/** @param {string} name @param {string} about @param {Parameters<typeof requests>[0]} order @returns {Workload} */
+/**
+ * @param {string} name
+ * @param {string} about
+ * @param {Parameters<typeof requests>[0]} order
+ * @returns {Workload}
+ */
 function steady(name, about, order) {
   const kind = order.operation === undefined ? 'puts' : 'gets';
   const phase = order.outstanding === 1 ? /** @type {const} */ (`single ${kind}`) : kind;
   return { name, about, compared: ['opsPerSecond'], cluster: 'shared', phase, run: requests(order), order };
 }
 
-/** @param {string} name @param {string} about @param {Parameters<typeof jobs>[0]} workers @returns {Workload} */
+/**
+ * @param {string} name
+ * @param {string} about
+ * @param {Parameters<typeof jobs>[0]} workers
+ * @returns {Workload}
+ */
 function ofQueue(name, about, workers) {
   const compared = /** @type {const} */ (['jobsPerSecond', 'putsPerSecond', 'jobsPerPut']);
   return { name, about, compared, cluster: 'queue', phase: 'new', run: jobs(workers), onlyQuorate: true };
 }
 
-/** @param {string} name @param {string} about @param {Parameters<typeof largeStore>[0]} size @returns {Workload} */
+/**
+ * @param {string} name
+ * @param {string} about
+ * @param {Parameters<typeof largeStore>[0]} size
+ * @returns {Workload}
+ */
 function ofLargeStore(name, about, size) {
   const compared = /** @type {const} */ (['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds']);
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
 }
 
-/** Its faults leave a node down, so each fleet needs its own cluster. @param {number} clients @returns {Workload} */
+/**
+ * Its faults leave a node down, so each fleet needs its own cluster.
+ * @param {number} clients
+ * @returns {Workload}
+ */
 function ofFleet(clients) {
   const name = `N${clients}`;
   return {
@@ -293,7 +315,13 @@ function withGoClient({ name, about, compared, cluster, phase, run }) {
   };
 }
 
-/** @param {string} name @param {string} about @param {FigureName} figure @param {Workload['run']} run @returns {Workload} */
+/**
+ * @param {string} name
+ * @param {string} about
+ * @param {FigureName} figure
+ * @param {Workload['run']} run
+ * @returns {Workload}
+ */
 function onEmptyCluster(name, about, figure, run) {
   return { name, about, compared: [figure], cluster: name, phase: 'new', run };
 }

@@ -1,4 +1,7 @@
-/** Skips a build whose inputs and outputs are unchanged. Compares contents, because Git and `cp` change timestamps. */
+/**
+ * Skips a build whose inputs and outputs are unchanged. Compares contents, because Git and `cp` change
+ * timestamps.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** `npm run build`: compiles and bundles `src` into `dist`, unless `dist` is up to date. Delete `dist` to force a build. */
+/**
+ * `npm run build`: compiles and bundles `src` into `dist`, unless `dist` is up to date. Delete `dist` to
+ * force a build.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';

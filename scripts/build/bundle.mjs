@@ -1,7 +1,7 @@
 /**
- * Called by `npm run build` after the compiler. Bundles the command line into few files instead of four hundred, so
- * that a node starts a fifth of a second sooner. Also bundles the console, so that a busy node serves three files
- * instead of thirty.
+ * Called by `npm run build` after the compiler. Bundles the command line into few files instead of four
+ * hundred, so that a node starts a fifth of a second sooner. Also bundles the console, so that a busy node
+ * serves three files instead of thirty.
  */
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -31,15 +31,16 @@ const programs = await bundle({
   outExtension: { '.js': '.mjs' },
   splitting: true,
   chunkNames: '[name]-[hash]',
-  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
-  // bundle, so that users install nothing for them.
+  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become
+  // part of the bundle, so that users install nothing for them.
   external: Object.keys(dependencies),
   plugins: [loadWithRequire(['@grpc/grpc-js', 'commander', 'level', 'pino', 'ws'])],
 });
 
-// The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
-// third of their time. It contains what it uses of three dependencies: the CommonJS entry of msgpackr would load a native
-// addon that the SDK does not use, string-width is an ES module, and little of valibot is needed.
+// The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would
+// take a third of their time. It contains what it uses of three dependencies: the CommonJS entry of msgpackr
+// would load a native addon that the SDK does not use, string-width is an ES module, and little of valibot is
+// needed.
 const IN_ENTRY = new Set(['msgpackr', 'string-width', 'valibot']);
 const entry = await bundle({
   ...COMMAND_LINE,
@@ -60,8 +61,8 @@ const entry = await bundle({
   ],
 });
 
-// Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for running
-// processes.
+// Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for
+// running processes.
 const written = new Set([...programs.files, ...entry.files].map((file) => path.basename(file)));
 for (const name of await readdir(path.join(ROOT, OUT))) {
   if (name !== 'package.json' && !written.has(name)) await rm(path.join(ROOT, OUT, name));
@@ -71,7 +72,8 @@ await writeFile(path.join(ROOT, OUT, 'package.json'), '{ "type": "commonjs" }\n'
 const PAGE = 'src/console';
 const PAGE_OUT = 'dist/console';
 
-// preact and diff handle values that any client may have written. They are in `dependencies`, so that `npm audit` sees them.
+// preact and diff handle values that any client may have written. They are in `dependencies`, so that
+// `npm audit` sees them.
 const page = await bundle({
   entryPoints: { page: `${PAGE}/main.tsx` },
   outdir: PAGE_OUT,
@@ -89,7 +91,8 @@ const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`, `$
 const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
 await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
 
-// Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also built as CommonJS.
+// Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also
+// built as CommonJS.
 /** @type {import('esbuild').BuildOptions} */
 const COMMONJS = {
   outdir: 'dist/client',
@@ -116,8 +119,8 @@ for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name
   await writeRequirable(path.join(ROOT, 'dist', dir));
 }
 
-// TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can
-// be passed to code that imports its types from `quorate-client`, and the other way round.
+// TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of
+// `quorate` can be passed to code that imports its types from `quorate-client`, and the other way round.
 for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: true })) {
   const file = path.join(ROOT, 'dist/client', name);
   if (name.endsWith('.d.ts')) {

@@ -1,11 +1,12 @@
 /**
- * Adds missing builds for other platforms to package-lock.json. `npm ci` rejects a lock file that lacks an optional
- * dependency, even if this platform skips it, and the registry does not always offer all of them. Run this script after
- * each `npm install` that changes the lock file; a tidy test fails otherwise. For the lock file of the documentation
- * site, pass `docs` as the argument.
+ * Adds missing builds for other platforms to package-lock.json. `npm ci` rejects a lock file that lacks an
+ * optional dependency, even if this platform skips it, and the registry does not always offer all of them.
+ * Run this script after each `npm install` that changes the lock file; a tidy test fails otherwise. For the
+ * lock file of the documentation site, pass `docs` as the argument.
  *
- * An added entry has the platform from the package's name (system, processor, C library) and the exact version that its
- * dependant requires, but no integrity hash. So the first install on that platform has to trust its registry.
+ * An added entry has the platform from the package's name (system, processor, C library) and the exact
+ * version that its dependant requires, but no integrity hash. So the first install on that platform has to
+ * trust its registry.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';

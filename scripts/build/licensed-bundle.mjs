@@ -1,4 +1,7 @@
-/** Builds bundles that carry the licenses of the packages in them. Those licenses require that the text comes with the code. */
+/**
+ * Builds bundles that carry the licenses of the packages in them. Those licenses require that the text comes
+ * with the code.
+ */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { build } from 'esbuild';
@@ -6,10 +9,11 @@ import { build } from 'esbuild';
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 /**
- * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so that the
- * bundlers of users keep it.
+ * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so
+ * that the bundlers of users keep it.
  * @param {import('esbuild').BuildOptions} options
- * @returns {Promise<{ files: string[], inputs: string[] }>} the absolute paths that it wrote, and the files in them
+ * @returns {Promise<{ files: string[], inputs: string[] }>} the absolute paths that it wrote, and the files
+ *   in them
  */
 export async function bundle(options) {
   const { metafile, outputFiles } = await build({
@@ -33,15 +37,18 @@ export async function bundle(options) {
   return { files: [...inputsByFile.keys()], inputs: [...inputsByFile.values()].flat() };
 }
 
-/** Returns a comment for JavaScript or CSS; empty if no input is from a package. @param {readonly string[]} inputs */
+/**
+ * Returns a comment for JavaScript or CSS; empty if no input is from a package.
+ * @param {readonly string[]} inputs
+ */
 export async function licenseComment(inputs) {
   const text = await licensesOf(inputs);
   return text === '' ? '' : `/*! This file contains:\n\n${text.replaceAll('*/', '* /')}*/\n`;
 }
 
 /**
- * Returns the licenses of the packages to which these files belong. The name and version of each is a line of its own,
- * by which list-of-packages.mjs finds them.
+ * Returns the licenses of the packages to which these files belong. The name and version of each is a line of
+ * its own, by which list-of-packages.mjs finds them.
  * @param {readonly string[]} inputs
  */
 export async function licensesOf(inputs) {

@@ -3,8 +3,9 @@ import { createRequire } from 'node:module';
 const NAMESPACE = 'required';
 
 /**
- * Returns a plugin of esbuild that makes a bundle of ES modules load these CommonJS packages with `require`. For an
- * `import`, Node.js first scans their source for the names of exports: 80 ms of processor time for `ws` alone.
+ * Returns a plugin of esbuild that makes a bundle of ES modules load these CommonJS packages with `require`.
+ * For an `import`, Node.js first scans their source for the names of exports: 80 ms of processor time for
+ * `ws` alone.
  * @param {readonly string[]} packages @returns {import('esbuild').Plugin}
  */
 export function loadWithRequire(packages) {

@@ -1,8 +1,8 @@
 /**
  * Reduces declaration files to the statements that their entry points refer to, directly or indirectly.
  *
- * This relies on the layout of tsc's output: each statement starts in the first column, and an import takes one line.
- * Names are matched as words, which can keep an unused declaration but cannot drop a used one.
+ * This relies on the layout of tsc's output: each statement starts in the first column, and an import takes
+ * one line. Names are matched as words, which can keep an unused declaration but cannot drop a used one.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,9 @@ const COMMENT = /\/\*\*.*?\*\//gsu;
 const STATEMENT_START = String.raw`^(?:/\*\*(?:(?!\*/)[^])*\*/\n)?(?:import|export|declare|type|interface|///) `;
 /** A statement with its doc comment. It extends to the next statement or to the end of the file. */
 const STATEMENT = new RegExp(`${STATEMENT_START}[^]*?(?=${STATEMENT_START}|(?![^]))`, 'gmu');
-/** Other internal members must stay, so that the classes remain assignable to those of the package `quorate`. */
+/**
+ * Other internal members must stay, so that the classes remain assignable to those of the package `quorate`.
+ */
 const INTERNAL_CONSTRUCTOR = /^ +\/\*\*(?:(?!\*\/)[^])*@internal\s+\*\/\n +constructor\(.*\);\n/gmu;
 
 /** @typedef {{ text: string, name: string, uses: { file: string, name: string }[] }} Statement */

@@ -4,16 +4,17 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /**
- * Jest replaces `require` with a loader that cannot load ES modules, and runs modules in a sandbox with other globals. So
- * the module is loaded by Node's own loader, which `runInThisContext` reaches from every sandbox.
+ * Jest replaces `require` with a loader that cannot load ES modules, and runs modules in a sandbox with other
+ * globals. So the module is loaded by Node's own loader, which `runInThisContext` reaches from every sandbox.
  */
 const REQUIRE_ES_MODULE = `const { createRequire } = require('node:vm').runInThisContext('process').getBuiltinModule('node:module');
 module.exports = createRequire(__filename)('./index.js');
 `;
 
 /**
- * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to require an ES module
- * with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same module, unless one has been built.
+ * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to
+ * require an ES module with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same
+ * module, unless one has been built.
  *
  * @param {string} dir
  */

@@ -5,9 +5,10 @@
  *   node scripts/campaigns/attacks.mjs mutated-messages --seconds 3600    one attack; those with random input run for this time
  *   node scripts/campaigns/attacks.mjs --anonymous                        against nodes with TLS, without a certificate or token
  *
- * Prints one JSON line per attack. Exits with 1 if a node crashed or used too much memory, or if the attack missed a
- * goal for elections, event loop delay or the throughput of other clients. With `--ignore-misses`, missed goals are
- * printed but do not affect the exit code: they depend on the machine, and docs/reference/limits.md lists known ones.
+ * Prints one JSON line per attack. Exits with 1 if a node crashed or used too much memory, or if the attack
+ * missed a goal for elections, event loop delay or the throughput of other clients. With `--ignore-misses`,
+ * missed goals are printed but do not affect the exit code: they depend on the machine, and
+ * docs/reference/limits.md lists known ones.
  */
 import { parseArgs } from 'node:util';
 

@@ -1,13 +1,14 @@
 /**
- * Flips every single bit in 64 KiB of a data directory on the simulated disk: log, hard state, identity, watermark,
- * snapshots and their manifests. After each flip, the real storage code opens the directory and reads everything:
+ * Flips every single bit in 64 KiB of a data directory on the simulated disk: log, hard state, identity,
+ * watermark, snapshots and their manifests. After each flip, the real storage code opens the directory and
+ * reads everything:
  *
  *   npm run build && node scripts/campaigns/bit-flips.mjs            some minutes
  *   node scripts/campaigns/bit-flips.mjs --every 8 --from 3          every eighth bit, beginning with the fourth
  *
- * Allowed outcomes: the data is unchanged; the directory is rejected with an error code; or the log is unchanged, and a
- * snapshot is missing or one of its chunks is rejected. Exits with 1 for any other outcome, such as a wrong value or an
- * unreported loss.
+ * Allowed outcomes: the data is unchanged; the directory is rejected with an error code; or the log is
+ * unchanged, and a snapshot is missing or one of its chunks is rejected. Exits with 1 for any other outcome,
+ * such as a wrong value or an unreported loss.
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 
@@ -16,7 +17,8 @@ import { isDeepStrictEqual, parseArgs } from 'node:util';
  * @typedef {import('../../src/storage/index.ts').DataDirectory} DataDirectory
  * @typedef {import('../../src/storage/index.ts').LogStore} LogStore
  * @typedef {import('../../src/raft/contract/entry.ts').Entry} Entry
- * @typedef {{ readonly name: string, readonly bits: number, readonly flip: (image: DiskImage, bit: number) => void }} Target
+ * @typedef {{ readonly name: string, readonly bits: number, readonly flip: (image: DiskImage, bit: number) =>
+ *   void }} Target
  * @typedef {{ readonly log: unknown, readonly snapshots: readonly string[] }} Found
  */
 
@@ -67,7 +69,9 @@ const seconds = Math.round((Date.now() - startedAt) / 1_000);
 process.stdout.write(`${flipped} bits flipped in ${seconds} s\n`);
 for (const [outcome, count] of outcomes) process.stdout.write(`${outcome}: ${count}\n`);
 
-/** A directory with a genesis record, several terms, two snapshots and a log that begins after the older one. */
+/**
+ * A directory with a genesis record, several terms, two snapshots and a log that begins after the older one.
+ */
 async function intactImage() {
   const disk = new SimulatedDisk('n1', new RandomSource(1));
   await inDirectory(disk, async (directory, log) => {

@@ -1,11 +1,12 @@
 /**
- * Sends generated requests to Quorate and to etcd, and compares the responses: `node scripts/campaigns/etcd-fuzz.mjs --calls 1000000`
+ * Sends generated requests to Quorate and to etcd, and compares the responses:
+ * `node scripts/campaigns/etcd-fuzz.mjs --calls 1000000`
  *
  *   --calls N   default 100,000
  *   --seed S    random and printed by default
  *
- * Prints the number of calls. Exits with 1 and prints the requests if responses differ, or if a call gets no response.
- * Both servers sync each write, so `TMPDIR=/dev/shm` makes the run faster.
+ * Prints the number of calls. Exits with 1 and prints the requests if responses differ, or if a call gets no
+ * response. Both servers sync each write, so `TMPDIR=/dev/shm` makes the run faster.
  */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';

@@ -4,8 +4,9 @@
  *   npm run build && node scripts/campaigns/explore.mjs
  *   node --max-old-space-size=6000 scripts/campaigns/explore.mjs --scenario pull-joint --proposals 1 --minutes 20
  *
- * Runs every scenario by default. A flag named after a bound overrides it; `--minutes` and `--states` limit each
- * scenario. Exits with 1 if an invariant is violated, a coverage goal is missed, or an exploration is incomplete.
+ * Runs every scenario by default. A flag named after a bound overrides it; `--minutes` and `--states` limit
+ * each scenario. Exits with 1 if an invariant is violated, a coverage goal is missed, or an exploration is
+ * incomplete.
  */
 import { parseArgs } from 'node:util';
 

@@ -1,9 +1,10 @@
 /**
- * Corrupts random files of real nodes, one at a time, including LevelDB's MANIFEST and CURRENT. It flips bits, and
- * truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-corruption.mjs --times 400`
+ * Corrupts random files of real nodes, one at a time, including LevelDB's MANIFEST and CURRENT. It flips
+ * bits, and truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-corruption.mjs
+ * --times 400`
  *
- * One node was stopped, and one was killed under load. When the directory is opened again, it must have the same log
- * and snapshots, or be rejected with an error code. Exits with 1 for any other outcome.
+ * One node was stopped, and one was killed under load. When the directory is opened again, it must have the
+ * same log and snapshots, or be rejected with an error code. Exits with 1 for any other outcome.
  *
  *   --times N   for each of the two nodes; default 200
  *   --seed S    repeats the same corrupts, on directories with different last writes; random and printed by default

@@ -1,12 +1,14 @@
 /**
- * Applies the mutants of test/sim/mutants one at a time, and prints what finds each: `npm run test:mutation -- [NAME...]`
+ * Applies the mutants of test/sim/mutants one at a time, and prints what finds each:
+ * `npm run test:mutation -- [NAME...]`
  *
  *   NAME            only the mutants whose names begin with this; default: all
  *   --budget N      the most seeds for one mutant; default: 200 of the simulator, 20 of a file of property tests
  *   --detector JSON   tries this detector instead of the one in the table, for example '{"simulator":{"load":"heavy"}}'
  *   --jobs N        number of mutants tested in parallel; default 2
  *
- * QUORATE_SEED sets the first seed; default: the mutant's `firstSeed`, or 1. Exits with 1 if a detector misses its mutant.
+ * QUORATE_SEED sets the first seed; default: the mutant's `firstSeed`, or 1. Exits with 1 if a detector
+ * misses its mutant.
  */
 import { parseArgs } from 'node:util';
 

@@ -1,10 +1,10 @@
 /**
  * Checks that a power cut loses no acknowledged write: `node scripts/campaigns/powercuts.mjs --cuts 50`
  *
- * A cluster of real processes writes under load. At random moments, all its disks are copied in the state that a power
- * cut of all machines would leave (test/support/powercuts/disks.mjs), and nodes are started from the copies. Every write
- * that was acknowledged before must exist with its revision and value, and the nodes must have the same state. Then the
- * original cluster continues.
+ * A cluster of real processes writes under load. At random moments, all its disks are copied in the state
+ * that a power cut of all machines would leave (test/support/powercuts/disks.mjs), and nodes are started from
+ * the copies. Every write that was acknowledged before must exist with its revision and value, and the nodes
+ * must have the same state. Then the original cluster continues.
  *
  *   --cuts N             default 10
  *   --nodes N            3 (default) or 5
@@ -12,8 +12,8 @@
  *   --seed S             repeats the same moments; random and printed by default
  *   --no-fsync           proves that the check can fail: the nodes' syncs do nothing
  *
- * Needs root on Linux, and installs missing tools on Debian. The last line is JSON. Exits with 1 if a write was lost;
- * with --no-fsync, if none was lost.
+ * Needs root on Linux, and installs missing tools on Debian. The last line is JSON. Exits with 1 if a write
+ * was lost; with --no-fsync, if none was lost.
  */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';

@@ -1,5 +1,6 @@
 /**
- * Runs random faults for a given time, on real processes or containers: `npm run soak -- --minutes 10 --on containers`
+ * Runs random faults for a given time, on real processes or containers:
+ * `npm run soak -- --minutes 10 --on containers`
  *
  *   --minutes M     no scenario begins later; default 10
  *   --on WHAT       processes (default) or containers
@@ -11,8 +12,8 @@
  *
  * Exits with 1 if a guarantee was violated or a lane failed, and prints a replay command for each.
  *
- * With --ordinary, one cluster serves the same programs for the whole time (docs/internals/long-run.md). It takes
- * --minutes, --seed, and:
+ * With --ordinary, one cluster serves the same programs for the whole time (docs/internals/long-run.md). It
+ * takes --minutes, --seed, and:
  *
  *   --fault-seconds S   the time from one fault to the next; default 180
  *   --out DIRECTORY        for the report, the plot, the samples and the logs; default: in the temporary directory

@@ -1,4 +1,7 @@
-/** Takes docs/images/console-failover.png: the console of a cluster under load, just after its leader was killed. */
+/**
+ * Takes docs/images/console-failover.png: the console of a cluster under load, just after its leader was
+ * killed.
+ */
 import { mkdir } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';

@@ -1,6 +1,7 @@
 /**
- * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages (CycloneDX) and
- * the image to a directory, and uses each as a user would. Temporary files go beside that directory.
+ * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages
+ * (CycloneDX) and the image to a directory, and uses each as a user would. Temporary files go beside that
+ * directory.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';

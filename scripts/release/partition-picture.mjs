@@ -1,6 +1,7 @@
 /**
- * Captures docs/images/partition.png: runs `npm run demo:partition` on a pseudo-terminal, and renders its output with
- * the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.mjs node THIS_FILE` provides it.
+ * Captures docs/images/partition.png: runs `npm run demo:partition` on a pseudo-terminal, and renders its
+ * output with the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.mjs node THIS_FILE`
+ * provides it.
  */
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';

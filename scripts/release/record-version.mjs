@@ -1,8 +1,8 @@
 /**
  * Records the data of this version for the tests of later ones: `node scripts/release/record-version.mjs`
  *
- * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package. Rejects a level
- * that is recorded or released already.
+ * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package.
+ * Rejects a level that is recorded or released already.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -66,7 +66,10 @@ async function record(dir) {
   await writeFile(at(CHECKSUMS_FILE), await checksumsOf(dir));
 }
 
-/** Returns the directory of an archive whose log has the writes of `work`. @param {() => Promise<void>} work */
+/**
+ * Returns the directory of an archive whose log has the writes of `work`.
+ * @param {() => Promise<void>} work
+ */
 async function archiveWhile(work) {
   const dir = path.join(cluster.backend.dir, 'archive');
   await mkdir(dir);

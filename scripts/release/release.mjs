@@ -1,6 +1,7 @@
 /**
- * `npm run release` makes the files of a release from a clean clone of HEAD, and tries each (CONTRIBUTING.md#releases).
- * They appear in `release/` only if all work. It changes no other file of this tree, and publishes nothing.
+ * `npm run release` makes the files of a release from a clean clone of HEAD, and tries each
+ * (CONTRIBUTING.md#releases). They appear in `release/` only if all work. It changes no other file of this
+ * tree, and publishes nothing.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

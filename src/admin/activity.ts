@@ -30,8 +30,8 @@ const loadSchema = fields({
   atMs: v.number(),
   forMs: v.number(),
   /**
-   * The number of reads in each latency bucket of `bucketsMs`, followed by one bucket for slower reads. Empty buckets
-   * at the end are omitted.
+   * The number of reads in each latency bucket of `bucketsMs`, followed by one bucket for slower reads. Empty
+   * buckets at the end are omitted.
    */
   reads: list(v.number()),
   writes: list(v.number()),
@@ -42,8 +42,8 @@ const loadSchema = fields({
 /** Times are relative to the start of the node, because the wall clock may be wrong. */
 export const eventsSchema = fields({
   /**
-   * The milliseconds since the node was started. A client passes this value as `sinceMs` in its next request, so that
-   * it neither misses nor repeats an event.
+   * The milliseconds since the node was started. A client passes this value as `sinceMs` in its next request,
+   * so that it neither misses nor repeats an event.
    */
   uptimeMs: v.number(),
   events: list(eventSchema),

@@ -33,8 +33,8 @@ export interface HttpRequest {
 }
 
 /**
- * Sends one request with the caller's login. If it knows whether a request that fails was sent, it rejects with a
- * `QuorateError` that has the outcome. After any other error the request may have arrived.
+ * Sends one request with the caller's login. If it knows whether a request that fails was sent, it rejects
+ * with a `QuorateError` that has the outcome. After any other error the request may have arrived.
  */
 export type SendRequest = (request: HttpRequest) => Promise<{
   readonly status: number;
@@ -77,12 +77,17 @@ type NodeCallOptions = CallOptions & { readonly node: string };
 type ClusterRouteName = { [Name in RouteName]: Routes[Name]['to'] extends 'node' ? never : Name }[RouteName];
 export type ArgumentsOf<Name extends RouteName> = ParamsInput<Routes[Name]['params']>;
 
-/** A node times out a request at its `timeoutMs`. Its error, which has the reason, may take this much longer. */
+/**
+ * A node times out a request at its `timeoutMs`. Its error, which has the reason, may take this much longer.
+ */
 const RESPONSE_MARGIN_MS = 500;
 const RETRY_DELAY_MS = 200;
 /** Longer than the interval of a node's interim responses, and half the shortest idle timeout of a backup. */
 const LIVENESS_POLL_MS = 1_500;
-/** Ten minutes. A limit is needed because a load balancer may send the polls to another node than the download. */
+/**
+ * Ten minutes. A limit is needed because a load balancer may send the polls to another node than the
+ * download.
+ */
 const MAX_LIVENESS_POLLS = 400;
 /** The largest response that is not a download is that with the access rules. */
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
@@ -103,8 +108,8 @@ export class AdminClient {
   }
 
   /**
-   * Resolves with the response, or rejects with a `QuorateError`. Once the response to a change has been lost, the
-   * outcome is `unknown`, whatever error a later attempt fails with.
+   * Resolves with the response, or rejects with a `QuorateError`. Once the response to a change has been
+   * lost, the outcome is `unknown`, whatever error a later attempt fails with.
    */
   call<Name extends RouteName>(
     name: Name,
@@ -141,8 +146,8 @@ export class AdminClient {
   }
 
   /**
-   * Yields the body of a response in pieces. `timeoutMs` limits the time in which the node sends nothing; the time in
-   * which the caller does not read is not counted.
+   * Yields the body of a response in pieces. `timeoutMs` limits the time in which the node sends nothing; the
+   * time in which the caller does not read is not counted.
    */
   async *download<Name extends RouteName>(
     name: Name,
@@ -209,7 +214,10 @@ export class AdminClient {
     }
   }
 
-  /** A read may go to several nodes. Anything else goes to one: the leader, or else a node that knows a leader. */
+  /**
+   * A read may go to several nodes. Anything else goes to one: the leader, or else a node that knows a
+   * leader.
+   */
   async #chooseNodes({ method, path }: Route): Promise<readonly string[]> {
     if (this.#cluster === undefined) {
       throw new Error(`${path} requires a node address because the client has no endpoints`);
@@ -265,7 +273,9 @@ export class AdminClient {
   }
 }
 
-/** An administrative route returns CONFLICT while another change is in progress, or a node has not caught up. */
+/**
+ * An administrative route returns CONFLICT while another change is in progress, or a node has not caught up.
+ */
 export function isTransient(error: QuorateError): boolean {
   return error.retryable || error.code === 'CONFLICT';
 }

@@ -10,15 +10,18 @@ const clientImpactSchema = v.object({
   /** The longest time without a successful response. */
   gapMs: v.number(),
   /**
-   * The time from the fault until the first successful response to a call that began after the fault; null if there was
-   * no such response.
+   * The time from the fault until the first successful response to a call that began after the fault; null if
+   * there was no such response.
    */
   firstMs: v.nullable(v.number()),
   /** The longest duration of a successful call. */
   slowestMs: v.number(),
 });
 
-/** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/reference/metrics.md. */
+/**
+ * The results of a drill, as measured by its test clients. For the nodes' own measurements, see
+ * docs/reference/metrics.md.
+ */
 const measuredSchema = v.object({
   /** When another node first suspected that the leader had failed. */
   noticedMs: v.nullable(v.number()),
@@ -26,14 +29,15 @@ const measuredSchema = v.object({
   electedMs: v.nullable(v.number()),
   leader: v.nullable(v.string()),
   /**
-   * The recovery time (RTO) that a client saw: the duration of the slowest call, or the longest gap between successful
-   * writes or between successful reads, whichever is greater.
+   * The recovery time (RTO) that a client saw: the duration of the slowest call, or the longest gap between
+   * successful writes or between successful reads, whichever is greater.
    */
   rtoMs: v.number(),
   /** The baseline for comparison: the longest gap between responses before the fault was injected. */
   usualGapMs: v.number(),
   /**
-   * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that are missing.
+   * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that
+   * are missing.
    */
   acknowledgedWrites: v.number(),
   lostWrites: v.number(),
@@ -70,20 +74,27 @@ export const failoverSchema = v.object({
   noticedMs: v.nullable(v.number()),
   electedMs: v.nullable(v.number()),
   /**
-   * The duration of the outage: from the last contact with the old leader until the new leader could serve requests.
-   * The times are null, and `at` is the end of the outage, if no node that saw it begin was running at its end.
+   * The duration of the outage: from the last contact with the old leader until the new leader could serve
+   * requests. The times are null, and `at` is the end of the outage, if no node that saw it begin was running
+   * at its end.
    */
   servedMs: v.nullable(v.number()),
   /**
-   * Present if `quorate recover` has ended the outage. `from` is then the ID of the cluster that was replaced.
-   * The times then count from when the leader was missed.
+   * Present if `quorate recover` has ended the outage. `from` is then the ID of the cluster that was
+   * replaced. The times then count from when the leader was missed.
    */
   recovery: v.optional(
     v.object({
-      /** False if the outage began earlier than the record says, because no survivor had seen a leader since its start. */
+      /**
+       * False if the outage began earlier than the record says, because no survivor had seen a leader since
+       * its start.
+       */
       isStartKnown: v.boolean(),
       isLossless: v.boolean(),
-      /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
+      /**
+       * Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if
+       * unknown.
+       */
       completeUntilMs: v.nullable(v.number()),
     }),
   ),
@@ -100,7 +111,10 @@ export const startedDrillSchema = fields({
   atMs: v.nullable(v.number()),
 });
 
-/** Only `at` is certain, because a client with all permissions can write any record. `filterBySchema` checks the rest. */
+/**
+ * Only `at` is certain, because a client with all permissions can write any record. `filterBySchema` checks
+ * the rest.
+ */
 const records = list(fields({ at: v.string() }));
 
 export const eventLogSchema = fields({ backup: records, drill: records, failover: records });

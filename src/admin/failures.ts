@@ -30,7 +30,10 @@ export const errorSchema = fields({
 
 const NO_ANSWER = ['unreachable', 'late', 'malformed'] as const;
 
-/** Returns why a request got no valid response. Returns null if a node sent the error, or TLS refused the connection. */
+/**
+ * Returns why a request got no valid response. Returns null if a node sent the error, or TLS refused the
+ * connection.
+ */
 export function requestFailureKind({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {
   return NO_ANSWER.find((reason) => reason === details.reason) ?? null;
 }
@@ -74,7 +77,10 @@ export function withOutcome(error: QuorateError, outcome: Outcome, hint?: string
   return new QuorateError(error.code, error.message, { outcome, details, cause: error.cause });
 }
 
-/** Tracks a command that makes several changes, because the outcome of its last request is not that of the command. */
+/**
+ * Tracks a command that makes several changes, because the outcome of its last request is not that of the
+ * command.
+ */
 export class ChangeTracker {
   #mayHaveApplied = false;
 
@@ -87,7 +93,10 @@ export class ChangeTracker {
     return await Promise.all(changes);
   }
 
-  /** Returns the error of the whole command. Its outcome is `not-applied` only if no change can have taken effect. */
+  /**
+   * Returns the error of the whole command. Its outcome is `not-applied` only if no change can have taken
+   * effect.
+   */
   errorFor(error: unknown): unknown {
     return this.#mayHaveApplied && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
   }

@@ -8,7 +8,10 @@ export const FAULTS = ['leader-pause', 'leader-isolate'] as const;
 
 export type FaultName = (typeof FAULTS)[number];
 
-/** The allowed and the default duration of a fault: long enough for an election, and too short to harm a cluster. */
+/**
+ * The allowed and the default duration of a fault: long enough for an election, and too short to harm a
+ * cluster.
+ */
 export const FAULT_DURATION_MS = { min: 100, default: 2_000, max: 5_000 } as const;
 
 export interface DrillRequest {

@@ -6,7 +6,10 @@ import { fields, oneOf } from './json.ts';
 export const INCIDENT_WINDOW_MS = 15 * 60_000;
 /** A `wipe` is reported for longer, because the node looks healthy until it loses its data again. */
 export const WIPE_WINDOW_MS = 24 * 60 * 60_000;
-/** A pause, sync, commit or round trip that takes at least this long (about an election timeout) is an incident. */
+/**
+ * A pause, sync, commit or round trip that takes at least this long (about an election timeout) is an
+ * incident.
+ */
 export const INCIDENT_THRESHOLD_MS = 500;
 
 export const incidentsSchema = fields({
@@ -27,7 +30,8 @@ export const incidentsSchema = fields({
    * - `slow-sync`: a log write was slow.
    * - `slow-commit`: the leader waited a long time for a quorum.
    * - `slow-round-trip`: a peer was slow to respond to the leader.
-   * - `late-heartbeats`: a follower's election timeout was at its maximum, because heartbeats were often late.
+   * - `late-heartbeats`: a follower's election timeout was at its maximum, because heartbeats were often
+   *   late.
    * - `overload`: requests were rejected with `OVERLOADED`.
    * - `port-full`: the client port rejected or closed connections.
    */

@@ -22,7 +22,9 @@ export function integer(about: string, min: number, max = Number.MAX_SAFE_INTEGE
   return inRange(about, 'count', min, max);
 }
 
-/** A duration in milliseconds. The parameter's name must end in `Ms`, which makes `parseQuery` accept units. */
+/**
+ * A duration in milliseconds. The parameter's name must end in `Ms`, which makes `parseQuery` accept units.
+ */
 export function duration(
   about: string,
   minMs: number,
@@ -80,8 +82,8 @@ function percentEncode(value: unknown): string {
 }
 
 /**
- * Throws INVALID_ARGUMENT. Unknown names are rejected, as in the SDK, because a misspelled condition would otherwise make a
- * write unconditional.
+ * Throws INVALID_ARGUMENT. Unknown names are rejected, as in the SDK, because a misspelled condition would
+ * otherwise make a write unconditional.
  */
 export function parseQuery<Schemas extends ParamSchemas>(
   schemas: Schemas,

@@ -35,7 +35,10 @@ export interface Route<Schemas extends ParamSchemas = ParamSchemas> {
   isRepeatable?(params: Partial<ParamsOutput<Schemas>>): boolean;
   /** Tells an operator how to find out an unknown outcome. */
   readonly unknownHint?: string;
-  /** The name of the request in the audit log and in the check of permissions. @default the last part of the path */
+  /**
+   * The name of the request in the audit log and in the check of permissions.
+   * @default the last part of the path
+   */
   operation?(query: URLSearchParams): string;
   /** The target in the audit record of a change; null for no record. @default the parameters */
   auditTarget?(params: ParamsOutput<Schemas>): string | null;
@@ -72,7 +75,10 @@ export function routeGroupOf({ method, permission }: Route): RouteGroup {
   return permission === 'none' ? 'Health' : 'Observe';
 }
 
-/** Whether a node fetches the response from the peer that the parameter `node` names. That needs the permission `observe`. */
+/**
+ * Whether a node fetches the response from the peer that the parameter `node` names. That needs the
+ * permission `observe`.
+ */
 export function isRelayable(row: Route): boolean {
   return routeGroupOf(row) === 'Observe' && 'node' in row.params;
 }

@@ -1,6 +1,6 @@
 /**
- * The status of a node. Field names are stable, because scripts depend on them. A field added after a release needs a
- * default that triggers no health finding, because commands also read the status of older nodes.
+ * The status of a node. Field names are stable, because scripts depend on them. A field added after a release
+ * needs a default that triggers no health finding, because commands also read the status of older nodes.
  */
 import * as v from 'valibot';
 
@@ -15,7 +15,8 @@ const memberSchema = fields({
    *
    * - `voter`: counts toward the quorum.
    * - `replica`: does not vote, because of the zone placement or because it awaits promotion.
-   * - `learner`: is joining a cluster that has no zone placement. It receives the log, but its promotion to voter is not committed yet.
+   * - `learner`: is joining a cluster that has no zone placement. It receives the log, but its promotion to
+   *   voter is not committed yet.
    * - `leaving`: is being removed, but its removal is not committed yet.
    */
   role: oneOf('voter', 'replica', 'learner', 'leaving'),
@@ -27,9 +28,13 @@ const memberSchema = fields({
   client: v.string(),
   /** Whether the reporting node is connected to this member. */
   linked: v.boolean(),
-  /** The last known client address. Present only if the member has disconnected from the reporting process. */
+  /**
+   * The last known client address. Present only if the member has disconnected from the reporting process.
+   */
   lastClient: v.exactOptional(v.string()),
-  /** True if replication to the member has made no progress for several seconds. Only the leader reports it. */
+  /**
+   * True if replication to the member has made no progress for several seconds. Only the leader reports it.
+   */
   isStalled: v.boolean(),
 });
 
@@ -43,8 +48,8 @@ const valuesSchema = fields({
   /** The number of values read from disk. */
   coldReads: v.number(),
   /**
-   * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
-   * disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
+   * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are
+   * moved to disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
    */
   budgetBytes: v.number(),
 });
@@ -73,8 +78,8 @@ const tablesSchema = fields({
   /** The fenced key prefixes. */
   fences: occupancySchema,
   /**
-   * The last write to a fenced prefix that was rejected for a missing fencing token; null if there was none. Updated
-   * at most once per second. Writes with a stale token are not recorded.
+   * The last write to a fenced prefix that was rejected for a missing fencing token; null if there was none.
+   * Updated at most once per second. Writes with a stale token are not recorded.
    */
   lastFencedWrite: v.nullable(
     fields({
@@ -120,8 +125,8 @@ export const statusSchema = fields({
   /** The features that depend on Node.js internals and failed their self-test at startup. */
   brokenHooks: v.optional(strings, []),
   /**
-   * The cluster's feature level, which is the oldest Quorate version that can run in the cluster; null until this
-   * node is a member.
+   * The cluster's feature level, which is the oldest Quorate version that can run in the cluster; null until
+   * this node is a member.
    */
   level: v.nullable(v.string()),
   /**
@@ -138,7 +143,9 @@ export const statusSchema = fields({
   phase: oneOf('starting', 'repairing', 'forked', 'retired', 'stalled', 'serving', 'stopping'),
   /** What the node is waiting for, and why; an empty string while it is serving. */
   waitingFor: v.string(),
-  /** True while the node is empty and has not discovered a cluster. It may be new, or may have lost its data. */
+  /**
+   * True while the node is empty and has not discovered a cluster. It may be new, or may have lost its data.
+   */
   awaitsInit: v.boolean(),
   /** The cluster name. */
   cluster: v.string(),
@@ -160,14 +167,20 @@ export const statusSchema = fields({
   leaderContactMsAgo: v.number(),
   /** How long this node has been without a leader, at most its uptime; 0 if it has a leader. */
   leaderlessMs: v.number(),
-  /** How long the leader has waited for a majority to store an entry or to acknowledge a heartbeat; null on other nodes. */
+  /**
+   * How long the leader has waited for a majority to store an entry or to acknowledge a heartbeat; null on
+   * other nodes.
+   */
   commitWaitMs: v.nullable(v.number()),
   /**
-   * This node has every write that was acknowledged at least this long ago. Staleness keeps growing while the node is
-   * partitioned. It is null in a cluster without a placement, and until the node has first caught up with a leader.
+   * This node has every write that was acknowledged at least this long ago. Staleness keeps growing while the
+   * node is partitioned. It is null in a cluster without a placement, and until the node has first caught up
+   * with a leader.
    */
   stalenessMs: v.nullable(v.number()),
-  /** The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy hosts. */
+  /**
+   * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy hosts.
+   */
   timeoutMultiplier: v.number(),
   /** The log begins after this index. Earlier entries are in snapshots. */
   logBaseIndex: v.number(),
@@ -175,7 +188,9 @@ export const statusSchema = fields({
   lastIndex: v.number(),
   /** The index of the last entry that is synced to this node's disk. */
   durableIndex: v.number(),
-  /** The commit index that the leader last reported. If there is no such report, this node's own commit index. */
+  /**
+   * The commit index that the leader last reported. If there is no such report, this node's own commit index.
+   */
   commitIndex: v.number(),
   /** The index of the last entry that this node has applied. */
   appliedIndex: v.number(),
@@ -184,23 +199,24 @@ export const statusSchema = fields({
   /** The reason why this node's last snapshot failed; null if it did not fail. */
   snapshotFailure: v.nullable(v.string()),
   /**
-   * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
-   * until then. Also true while the leader has not yet reported its commit index to this node.
+   * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data
+   * is stale until then. Also true while the leader has not yet reported its commit index to this node.
    */
   isCatchingUp: v.boolean(),
   /**
-   * True if this node knows that its membership as a voter is committed. False while it joins or rejoins after data
-   * loss, and once its removal has begun.
+   * True if this node knows that its membership as a voter is committed. False while it joins or rejoins
+   * after data loss, and once its removal has begun.
    */
   hasVote: v.boolean(),
   /**
-   * True if this node counts toward every quorum of the latest membership in its log. Unlike `hasVote`, it is also
-   * accurate after a restart without a leader, when the node does not know what is committed.
+   * True if this node counts toward every quorum of the latest membership in its log. Unlike `hasVote`, it is
+   * also accurate after a restart without a leader, when the node does not know what is committed.
    */
   isVoter: v.boolean(),
   /**
-   * True if this node is a committed member that does not vote, because of the zone placement or because it awaits
-   * promotion. False while it joins or replaces a voter with the same ID, and once its removal has begun.
+   * True if this node is a committed member that does not vote, because of the zone placement or because it
+   * awaits promotion. False while it joins or replaces a voter with the same ID, and once its removal has
+   * begun.
    */
   isReplica: v.boolean(),
   /** The revision of this node's store. */
@@ -209,11 +225,13 @@ export const statusSchema = fields({
   clusterTimeMs: v.number(),
   /** The number of keys in this node's store. */
   keyCount: v.number(),
-  /** True from the start of an import until it completes or is aborted. Clients are rejected during that time. */
+  /**
+   * True from the start of an import until it completes or is aborted. Clients are rejected during that time.
+   */
   isImporting: v.boolean(),
   /**
-   * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
-   * keys is partly applied.
+   * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an
+   * operation on many keys is partly applied.
    */
   digest: v.string(),
   /** The results of comparing the state with other nodes, and of checking the disk. */
@@ -221,10 +239,14 @@ export const statusSchema = fields({
     /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
     agreedIndex: v.number(),
     /**
-     * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if there is none.
+     * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if
+     * there is none.
      */
     undecided: v.nullable(v.string()),
-    /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has finished. */
+    /**
+     * The time since the scrubber finished its last pass over the disk; -1 before the first pass has
+     * finished.
+     */
     scrubbedMsAgo: v.number(),
     /** The number of bytes that the last pass read. */
     scrubbedBytes: v.number(),
@@ -232,8 +254,8 @@ export const statusSchema = fields({
     corrupt: strings,
   }),
   /**
-   * Old data directories that may contain acknowledged writes missing from the cluster. They are never deleted
-   * automatically.
+   * Old data directories that may contain acknowledged writes missing from the cluster. They are never
+   * deleted automatically.
    */
   retainedDirectories: list(
     fields({
@@ -252,13 +274,18 @@ export const statusSchema = fields({
   oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not monitored. */
   freeBytes: v.nullable(v.number()),
-  /** Free space in 24 hours, extrapolated from the last six; may be negative. null during the first six hours. */
+  /**
+   * Free space in 24 hours, extrapolated from the last six; may be negative. null during the first six hours.
+   */
   projectedFreeBytes: v.nullish(v.number(), null),
   /** The `diskReserveBytes` setting: the threshold for reporting low disk space. 0 disables the check. */
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
-  /** True while log writes are much slower here than on a quorum. Leadership and SDK watches then avoid this node. */
+  /**
+   * True while log writes are much slower here than on a quorum. Leadership and SDK watches then avoid this
+   * node.
+   */
   isDiskDegraded: v.optional(v.boolean(), false),
   /** The resident set size of the process; null if it is unknown. */
   residentBytes: v.nullish(v.number(), null),
@@ -273,10 +300,14 @@ export const statusSchema = fields({
   ),
   /** The members that are known to be under memory pressure, including this node. */
   lowMemoryMembers: strings,
-  /** True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space for them. */
+  /**
+   * True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space
+   * for them.
+   */
   rejectsGrowth: v.boolean(),
   /**
-   * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
+   * The bytes of stored values (including history) in memory and on disk, and the number of reads from each
+   * location.
    */
   values: valuesSchema,
   /** The usage of the session, lease and fence tables; null until the node has loaded its state. */
@@ -287,7 +318,10 @@ export const statusSchema = fields({
   connections: v.number(),
   /** The latest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
   members: list(memberSchema),
-  /** The log index of the latest committed membership; 0 if it is the first one, or if the node has no log yet. */
+  /**
+   * The log index of the latest committed membership; 0 if it is the first one, or if the node has no log
+   * yet.
+   */
   membersIndex: v.number(),
   /** The IDs of the nodes that were added with `quorate member add` and have not joined yet. */
   invited: strings,
@@ -343,15 +377,18 @@ export const statusSchema = fields({
       term: v.number(),
       /** The time since this node observed the change. */
       msAgo: v.number(),
-      /** How long this node was without a leader before the change; 0 if there was no gap, or for its first leader. */
+      /**
+       * How long this node was without a leader before the change; 0 if there was no gap, or for its first
+       * leader.
+       */
       leaderlessMs: v.number(),
     }),
   ),
   /** The incidents of the last 15 minutes (24 hours for `wipe`), grouped by kind and peer. */
   incidents: v.optional(list(incidentsSchema), []),
   /**
-   * The problems that would affect a restart: a cached result of `GET /v1/next-start`. Absent if the node cannot run
-   * that check.
+   * The problems that would affect a restart: a cached result of `GET /v1/next-start`. Absent if the node
+   * cannot run that check.
    */
   startProblems: v.exactOptional(list(startProblemSchema)),
   /** The certificates and access tokens that clients have used recently and that expire soon; at most 20. */
@@ -377,8 +414,8 @@ export const statusSchema = fields({
   /** The settings that differ between this node and another one, by name. */
   settingMismatches: strings,
   /**
-   * The members with which a handshake was rejected in the last few seconds, for example because they belong to
-   * another cluster.
+   * The members with which a handshake was rejected in the last few seconds, for example because they belong
+   * to another cluster.
    */
   rejectedPeers: list(
     fields({
@@ -390,11 +427,16 @@ export const statusSchema = fields({
       message: v.string(),
     }),
   ),
-  /** The node IDs that two processes use concurrently. This happens when a process runs on a copy of a data directory. */
+  /**
+   * The node IDs that two processes use concurrently. This happens when a process runs on a copy of a data
+   * directory.
+   */
   duplicateIds: strings,
   /** The processes that run on a copy of a member's data directory, if their peer addresses are known. */
   copies: namedAddresses,
-  /** The nodes whose logs are known to have diverged from this node's. Each requires operator intervention. */
+  /**
+   * The nodes whose logs are known to have diverged from this node's. Each requires operator intervention.
+   */
   forks: list(
     fields({
       /** The ID of the other node. */
@@ -420,9 +462,14 @@ export const statusSchema = fields({
       needsLogin: v.boolean(),
     }),
   ),
-  /** The time until this node's certificate or its CA certificate expires, whichever is first; null without TLS. */
+  /**
+   * The time until this node's certificate or its CA certificate expires, whichever is first; null without
+   * TLS.
+   */
   certificateValidMs: v.nullable(v.number()),
-  /** The number of authentication failures by credential type: `none`, `certificate`, `token` or `password`. */
+  /**
+   * The number of authentication failures by credential type: `none`, `certificate`, `token` or `password`.
+   */
   unauthenticated: v.record(v.string(), v.number()),
   /** The time since the node started. */
   uptimeMs: v.number(),
@@ -433,8 +480,8 @@ export const statusSchema = fields({
   /** The error code that a backup job recently reported for an unusable directory; null if there is none. */
   backupFailure: v.nullable(v.string()),
   /**
-   * A lower bound on the time since continuous archiving last requested log entries from this node; null if no
-   * archive is known.
+   * A lower bound on the time since continuous archiving last requested log entries from this node; null if
+   * no archive is known.
    */
   archiveMsAgo: v.nullable(v.number()),
   /** The system clock of the node's host; null if it is unavailable. */
@@ -450,8 +497,8 @@ export const statusSchema = fields({
 });
 
 /**
- * The status of a node, as returned by `node.status()` and `GET /v1/status`. Durations are in milliseconds, and sizes
- * are in bytes.
+ * The status of a node, as returned by `node.status()` and `GET /v1/status`. Durations are in milliseconds,
+ * and sizes are in bytes.
  *
  * @interface
  */

@@ -8,9 +8,14 @@ const logSchema = fields({
   committedIndex: v.number(),
   /** The revision of the node's state, which may be behind its log; 0 on a retired node. */
   revision: v.number(),
-  /** False if the node's state is known to be wrong or corrupt. Its log still counts, but cannot be chosen. */
+  /**
+   * False if the node's state is known to be wrong or corrupt. Its log still counts, but cannot be chosen.
+   */
   isTrusted: v.boolean(),
-  /** The memberships from the last committed one on. Each has one list of voters' member IDs, or two if it is joint. */
+  /**
+   * The memberships from the last committed one on. Each has one list of voters' member IDs, or two if it is
+   * joint.
+   */
   voterLists: list(list(strings)),
   /** The names of the members and invited nodes in the last membership. */
   names: strings,
@@ -62,7 +67,9 @@ export const survivorReportSchema = fields({
   peer: v.string(),
   /** The client addresses at which the command that has retired this node reached the survivors. */
   clients: strings,
-  /** The names of the members that the node knows of. Without data, it takes them from its setting `peers`. */
+  /**
+   * The names of the members that the node knows of. Without data, it takes them from its setting `peers`.
+   */
   members: strings,
   /** The last known client addresses of the other members. */
   lastClients: namedAddresses,
@@ -70,7 +77,9 @@ export const survivorReportSchema = fields({
   peers: v.nullable(findingsSchema),
   /** The cluster that it belongs to or asks to join; null if it knows of none. */
   clusterId: v.nullable(v.string()),
-  /** null unless that cluster is a recovered cluster. See `RecoveryOrigin` in wire/messages/peer-protocol.ts. */
+  /**
+   * null unless that cluster is a recovered cluster. See `RecoveryOrigin` in wire/messages/peer-protocol.ts.
+   */
   recoveryOrigin: v.nullable(
     fields({
       originalClusters: strings,

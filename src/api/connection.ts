@@ -1,8 +1,8 @@
 /**
- * The one interface through which requests enter a node. The adapter of a protocol (WebSocket, HTTP or etcd) opens a
- * `ApiConnection`, sends typed requests over it, and gets typed responses through its `ProtocolAdapter`. Checks,
- * limits, permissions, the audit log, backpressure and memory accounting are all behind this interface, so they are the
- * same for every protocol.
+ * The one interface through which requests enter a node. The adapter of a protocol (WebSocket, HTTP or etcd)
+ * opens a `ApiConnection`, sends typed requests over it, and gets typed responses through its
+ * `ProtocolAdapter`. Checks, limits, permissions, the audit log, backpressure and memory accounting are all
+ * behind this interface, so they are the same for every protocol.
  *
  *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node
  *           ◄── deliver, setSlow, close, interrupt, terminate ──
@@ -17,8 +17,9 @@ export interface ClientInfo extends SenderIdentity {
   /** The client's IP address, for the audit log. Missing for requests of the node itself. */
   readonly address?: string | undefined;
   /**
-   * Only a `websocket` client must begin with `hello`, gets the cluster's topology and encoded watch events, and is
-   * disconnected when it is silent. An `http` connection lasts for one request; the node's own requests use it too.
+   * Only a `websocket` client must begin with `hello`, gets the cluster's topology and encoded watch events,
+   * and is disconnected when it is silent. An `http` connection lasts for one request; the node's own
+   * requests use it too.
    */
   readonly protocol: 'websocket' | 'http' | 'etcd';
 }
@@ -42,23 +43,38 @@ export interface ApiConnection {
   send(requests: readonly ReceivedMessage[]): void;
   /** Reports that `Adapter.unsentBytes` has changed outside of `Adapter.deliver`. */
   onUnsentBytesChanged(): void;
-  /** Sets the memory that the adapter holds for requests of this client, such as those that have partly arrived. */
+  /**
+   * Sets the memory that the adapter holds for requests of this client, such as those that have partly
+   * arrived.
+   */
   setBufferedRequestBytes(bytes: number): void;
-  /** Reports that the connection has closed, whichever side has closed it. The node abandons its requests and watches. */
+  /**
+   * Reports that the connection has closed, whichever side has closed it. The node abandons its requests and
+   * watches.
+   */
   close(): void;
 }
 
 /** The adapter's end of a connection. The node calls these methods. */
 export interface ProtocolAdapter {
-  /** The bytes of responses that the client has not read yet. While there are too many, the node holds back others. */
+  /**
+   * The bytes of responses that the client has not read yet. While there are too many, the node holds back
+   * others.
+   */
   readonly unsentBytes: number;
   /** Takes the responses of one event-loop turn, in order. `bytes` is their estimated size. */
   deliver(responses: readonly ApiResponse[], bytes: number): void;
   /** Reports that the client has fallen behind in reading its responses, or has caught up. */
   setSlow?(isSlow: boolean): void;
-  /** Closes the connection after the delivered responses, because the client has broken a rule or was rejected. */
+  /**
+   * Closes the connection after the delivered responses, because the client has broken a rule or was
+   * rejected.
+   */
   close(): void;
-  /** Closes the connection after the delivered responses, because the node has stopped serving for this reason. */
+  /**
+   * Closes the connection after the delivered responses, because the node has stopped serving for this
+   * reason.
+   */
   interrupt(reason: QuorateError): void;
   /** Closes the connection immediately, and frees the memory of its unread responses. */
   terminate(): void;
@@ -70,5 +86,8 @@ export type OpenConnection = (client: ClientInfo, adapter: ProtocolAdapter) => A
 /** `OpenConnection` for one particular client. */
 export type ConnectionOpener = (adapter: ProtocolAdapter) => ApiConnection;
 
-/** The `details.reason` with which {@link OpenConnection} throws while the node is empty and knows of no cluster. */
+/**
+ * The `details.reason` with which {@link OpenConnection} throws while the node is empty and knows of no
+ * cluster.
+ */
 export const AWAITS_INIT = 'awaitsInit';

@@ -1,6 +1,6 @@
 /**
- * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own tasks use
- * it. It gives each request an id, and routes each response to the code that waits for it.
+ * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own
+ * tasks use it. It gives each request an id, and routes each response to the code that waits for it.
  */
 import type {
   AnyQueryResult,
@@ -42,13 +42,18 @@ export interface LocalWriteResponse {
   readonly response: Exclude<OperationResponse, { type: 'failure' }>;
 }
 
-/** A message from the node to a watch: events, a progress notification, or a failure that terminates the watch. */
+/**
+ * A message from the node to a watch: events, a progress notification, or a failure that terminates the
+ * watch.
+ */
 export type LocalWatchMessage =
   | Extract<ServerMessage, { type: 'progress' }>
   | DecodedWatchEvents
   | FailedMessage;
 
-/** Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request. */
+/**
+ * Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request.
+ */
 export interface KvClient {
   read(request: MessageFields<'read'>): Promise<LocalReadResponse>;
   write(
@@ -129,10 +134,14 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     return { response: reply, term };
   }
 
-  /** Starts a watch that passes its messages to `listener`. Returns its id, for `grantWatchCredit` and `cancel`. */
+  /**
+   * Starts a watch that passes its messages to `listener`. Returns its id, for `grantWatchCredit` and
+   * `cancel`.
+   */
   watch(request: MessageFields<'watch'>, listener: (response: LocalWatchMessage) => void): RequestId {
     const id = this.#nextId();
-    // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.
+    // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an
+    // object.
     this.#sendWithListener({ type: 'watch', id, ...request }, (response) => {
       if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed') {
         listener(response);
@@ -198,14 +207,20 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     for (const failure of this.failuresOfPending(reason)) this.routeResponse(failure.id, failure);
   }
 
-  /** Returns a failure for each pending request. A write gets the outcome `unknown`, because it may still commit. */
+  /**
+   * Returns a failure for each pending request. A write gets the outcome `unknown`, because it may still
+   * commit.
+   */
   protected failuresOfPending(reason: QuorateError): readonly FailedMessage[] {
     return Array.from(this.#pending, ([id, { type }]) =>
       toFailedMessage(id, reason, type === 'write' ? 'unknown' : 'not-applied'),
     );
   }
 
-  /** Handles the node's rejection of the whole connection, which precedes all requests. None of them was applied. */
+  /**
+   * Handles the node's rejection of the whole connection, which precedes all requests. None of them was
+   * applied.
+   */
   #onConnectionRejected(response: FailedMessage): void {
     this.#closedBy = errorFromFailedMessage(response);
     for (const id of this.#pending.keys()) this.routeResponse(id, { ...response, id });

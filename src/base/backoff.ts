@@ -9,8 +9,8 @@ export function exponentialBackoffMs(baseMs: Millis, attempt: number, maxMs: Mil
 }
 
 /**
- * Returns 50 to 100 % of `delayMs`, so that peers that failed together do not retry together. `random` is uniformly
- * distributed in [0, 1).
+ * Returns 50 to 100 % of `delayMs`, so that peers that failed together do not retry together. `random` is
+ * uniformly distributed in [0, 1).
  */
 export function withEqualJitter(delayMs: Millis, random: number): Millis {
   return delayMs * (0.5 + random / 2);

@@ -1,4 +1,7 @@
-/** Returns the number of leading items that satisfy `isBefore`, in O(log n). Those items must precede all others. */
+/**
+ * Returns the number of leading items that satisfy `isBefore`, in O(log n). Those items must precede all
+ * others.
+ */
 export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;

@@ -1,5 +1,6 @@
 /**
- * A promise with its `resolve` and `reject` (Node 20 has no Promise.withResolvers). Settling it twice changes nothing.
+ * A promise with its `resolve` and `reject` (Node 20 has no Promise.withResolvers). Settling it twice changes
+ * nothing.
  */
 export class Deferred<T> {
   readonly promise: Promise<T>;

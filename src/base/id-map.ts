@@ -1,7 +1,8 @@
 /**
- * A map whose keys are numbers that clients choose, such as the ids of leases and requests. V8 hashes numbers and
- * bigints without a seed, so a client can compute thousands of ids that share one bucket of a built-in Map. Every
- * lookup then compares with all of them. V8 does seed the hash of strings, so this map stores each id as a string.
+ * A map whose keys are numbers that clients choose, such as the ids of leases and requests. V8 hashes numbers
+ * and bigints without a seed, so a client can compute thousands of ids that share one bucket of a built-in
+ * Map. Every lookup then compares with all of them. V8 does seed the hash of strings, so this map stores each
+ * id as a string.
  *
  * It iterates like a Map: in the order of insertion, and without the entries that are deleted meanwhile.
  */

@@ -1,7 +1,7 @@
 /**
- * Limits the total memory that nearly empty `SequenceMap`s retain. A map that will soon be refilled should keep its
- * large table, but thousands of idle maps should not. So the most recently emptied maps keep their tables. When the
- * total exceeds a limit, the maps that were emptied longest ago are shrunk.
+ * Limits the total memory that nearly empty `SequenceMap`s retain. A map that will soon be refilled should
+ * keep its large table, but thousands of idle maps should not. So the most recently emptied maps keep their
+ * tables. When the total exceeds a limit, the maps that were emptied longest ago are shrunk.
  */
 interface ShrinkableMap {
   /** Asks the map to shrink its table to the size that its current entries need. */
@@ -14,8 +14,8 @@ interface RetainedMap {
 }
 
 /**
- * Limit for the total number of hash table slots that nearly empty `SequenceMap`s may keep for reuse; about 8 MiB. It
- * is enough for 256 maps that once held 1,024 entries, or for 2,000 maps that once held 100.
+ * Limit for the total number of hash table slots that nearly empty `SequenceMap`s may keep for reuse; about
+ * 8 MiB. It is enough for 256 maps that once held 1,024 entries, or for 2,000 maps that once held 100.
  */
 const MAX_IDLE_SLOTS = 512 * 1024;
 

@@ -1,9 +1,9 @@
 /**
  * Allocates the buffers that hold values and history, so that their memory returns to the operating system.
  *
- * An ordinary ArrayBuffer comes from malloc. glibc shrinks its heap only from the top, where the newest data is, so a
- * compaction would release nothing. V8 gives a resizable ArrayBuffer its own memory mapping instead, and unmaps it when
- * the buffer is garbage collected.
+ * An ordinary ArrayBuffer comes from malloc. glibc shrinks its heap only from the top, where the newest data
+ * is, so a compaction would release nothing. V8 gives a resizable ArrayBuffer its own memory mapping instead,
+ * and unmaps it when the buffer is garbage collected.
  */
 
 /** Returns zero-filled bytes in their own memory mapping. The caller must not resize their buffer. */

@@ -1,15 +1,17 @@
 /**
  * A map for short-lived entries whose keys are increasing integers, such as sequence numbers.
  *
- * A built-in Map is slow for this use. When it is constantly filled and emptied, V8 keeps replacing its hash table, and
- * each old table points to its successor. Once one table reaches the old generation, it keeps all later tables alive
- * until the next full collection. As a result, the garbage collector copied a hundred times the live data, five times a
- * second. This class reuses one table instead, and keeps at least half of its slots free:
+ * A built-in Map is slow for this use. When it is constantly filled and emptied, V8 keeps replacing its hash
+ * table, and each old table points to its successor. Once one table reaches the old generation, it keeps all
+ * later tables alive until the next full collection. As a result, the garbage collector copied a hundred
+ * times the live data, five times a second. This class reuses one table instead, and keeps at least half of
+ * its slots free:
  *
  *   slot     0     1     2     3     4     5     6     7        the slot is the key modulo the number of slots
  *   key     24                      20    21    22              28 would collide with 20 and go to `#overflow`
  *
- * If there is one map per client, most of the maps are idle. `idle-map-limiter.ts` limits the memory of idle maps.
+ * If there is one map per client, most of the maps are idle. `idle-map-limiter.ts` limits the memory of idle
+ * maps.
  */
 
 import { IdMap } from './id-map.ts';
@@ -19,8 +21,9 @@ const MIN_SLOTS = 8;
 /** `IdleMapLimiter` never shrinks a table below this number of slots (1 KiB). */
 const MIN_SHRUNK_SLOTS = 64;
 /**
- * A map may be shrunk if its table has more than this many slots per entry. Sessions store their responses in these
- * maps. 16 slots take 256 bytes, which is the overhead that a session's quota charges for each response.
+ * A map may be shrunk if its table has more than this many slots per entry. Sessions store their responses in
+ * these maps. 16 slots take 256 bytes, which is the overhead that a session's quota charges for each
+ * response.
  */
 const MAX_SLOTS_PER_ITEM = 16;
 const FREE = -1;
@@ -29,7 +32,10 @@ export class SequenceMap<T extends object> {
   /** The key in each slot, or `FREE`. The number of slots is a power of two. */
   #numbers = filledArray(MIN_SLOTS, FREE);
   #items = filledArray<T | null>(MIN_SLOTS, null);
-  /** Overflow map for entries whose slot was taken by another key. Collisions cost time but never lose an entry. */
+  /**
+   * Overflow map for entries whose slot was taken by another key. Collisions cost time but never lose an
+   * entry.
+   */
   readonly #overflow = new IdMap<number, T>();
   #size = 0;
   /** The highest number of entries since the map was last empty. */
@@ -121,8 +127,8 @@ export class SequenceMap<T extends object> {
   }
 
   /**
-   * Stores an entry in its slot. Uses the overflow map `#overflow` if another key has the slot, or if this key is
-   * already in `#overflow`.
+   * Stores an entry in its slot. Uses the overflow map `#overflow` if another key has the slot, or if this
+   * key is already in `#overflow`.
    */
   #put(number: number, item: T): void {
     const slot = this.#slotOf(number);
@@ -135,7 +141,9 @@ export class SequenceMap<T extends object> {
     this.#items[slot] = item;
   }
 
-  /** Called when the map becomes empty. Halves the table if the peak use since the last call was under 25 %. */
+  /**
+   * Called when the map becomes empty. Halves the table if the peak use since the last call was under 25 %.
+   */
   #shrinkIfUnderused(): void {
     const slotCount = this.#numbers.length;
     if (slotCount > MIN_SLOTS && 4 * this.#maxSize < slotCount) this.#allocateSlots(slotCount / 2);
@@ -143,8 +151,8 @@ export class SequenceMap<T extends object> {
   }
 
   /**
-   * Doubles the table. Also clears `#isListedAsIdle`, so that the map reports its new size to `IdleMapLimiter` when it
-   * is next nearly empty.
+   * Doubles the table. Also clears `#isListedAsIdle`, so that the map reports its new size to
+   * `IdleMapLimiter` when it is next nearly empty.
    */
   #grow(): void {
     this.#isListedAsIdle = false;

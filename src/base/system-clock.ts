@@ -3,7 +3,9 @@ import { clearTimeout, setTimeout } from 'node:timers';
 
 import type { Clock } from './clock.ts';
 
-/** Uses imported timers, because the test of an application that embeds a node may replace the global ones. */
+/**
+ * Uses imported timers, because the test of an application that embeds a node may replace the global ones.
+ */
 export const systemClock: Clock = {
   now: () => performance.now(),
   schedule: (delayMs, task) => {

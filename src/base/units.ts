@@ -1,4 +1,7 @@
-/** The grammar of durations and sizes: a decimal number and one case-sensitive unit, such as `1.5s` or `64KiB`. */
+/**
+ * The grammar of durations and sizes: a decimal number and one case-sensitive unit, such as `1.5s` or
+ * `64KiB`.
+ */
 
 /** The value of each unit in milliseconds or bytes, in ascending order. */
 export const UNITS = {
@@ -16,11 +19,12 @@ const DESCRIPTIONS: Readonly<Record<Quantity, (range: string) => string>> = {
 };
 
 /**
- * Returns whole milliseconds or bytes. Returns NaN, which fails every range check, if the text is malformed or the
- * result is not a safe integer.
+ * Returns whole milliseconds or bytes. Returns NaN, which fails every range check, if the text is malformed
+ * or the result is not a safe integer.
  *
- * A number without a unit is multiplied by `bareUnit`. Pass it only if the name of the input states that unit, as in
- * `timeoutMs`. Without it such a number is rejected, because it could mean seconds or milliseconds.
+ * A number without a unit is multiplied by `bareUnit`. Pass it only if the name of the input states that
+ * unit, as in `timeoutMs`. Without it such a number is rejected, because it could mean seconds or
+ * milliseconds.
  */
 export function parseQuantity(quantity: Quantity, text: string, bareUnit = Number.NaN): number {
   const units: Readonly<Record<string, number>> = UNITS[quantity];

@@ -9,7 +9,10 @@ export const globalTimers: Timers = {
   },
 };
 
-/** Waits for `delayMs`, at most `MAX_TIMER_MS`. If `signal` aborts, cancels the timer and rejects with its reason. */
+/**
+ * Waits for `delayMs`, at most `MAX_TIMER_MS`. If `signal` aborts, cancels the timer and rejects with its
+ * reason.
+ */
 export function sleep(timers: Timers, delayMs: Millis, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -36,8 +39,8 @@ export async function sleepUnlessAborted(
 }
 
 /**
- * Calls `probe` until its result satisfies `isDone` or `timeoutMs` has passed, and returns the last result. Probes at
- * least once, and sleeps for `intervalMs` between probes. Rejects if `probe` does.
+ * Calls `probe` until its result satisfies `isDone` or `timeoutMs` has passed, and returns the last result.
+ * Probes at least once, and sleeps for `intervalMs` between probes. Rejects if `probe` does.
  */
 export async function pollUntil<T>(
   clock: Clock,

@@ -10,16 +10,18 @@ import { watchNpmParent } from './terminal/npm-parent.ts';
 import { markStdoutClosed, stdoutClosed } from './terminal/stop-signals.ts';
 
 /**
- * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that
- * a timer accepts, so in practice there is no limit.
+ * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest
+ * delay that a timer accepts, so in practice there is no limit.
  */
 const STDOUT_FLUSH_MS = MAX_TIMER_MS;
 /**
- * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for the exit.
+ * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for
+ * the exit.
  */
 const STDERR_FLUSH_MS = 5_000;
 /**
- * After the command has finished, the process is forced to exit within this time, even if a socket is still closing.
+ * After the command has finished, the process is forced to exit within this time, even if a socket is still
+ * closing.
  */
 const LINGER_MS = 500;
 
@@ -33,8 +35,8 @@ export async function runAsProcess(run: (argv: readonly string[], io: Io) => Pro
   // The code is set only then, because Commander would take it for that of `help`.
   process.once('beforeExit', () => void (process.exitCode ??= EXIT.failed));
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
-    // error.
+    // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat
+    // it as an error.
     if (error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY)) return markStdoutClosed();
     const failure = errorWithHint(
       'IO_FAILED',
@@ -46,13 +48,15 @@ export async function runAsProcess(run: (argv: readonly string[], io: Io) => Pro
     process.exit(EXIT.failed);
   });
 
-  // Ignore failures to write standard error (closed pipe, full disk). The exit code still reports a failed command.
+  // Ignore failures to write standard error (closed pipe, full disk). The exit code still reports a failed
+  // command.
   process.stderr.on('error', () => {});
 
   guardAgainstClosedTerminal();
   watchNpmParent();
   const code = await run(process.argv.slice(2), process);
-  // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
+  // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit
+  // with 0.
   process.exitCode = code === EXIT.interrupted && stdoutClosed.aborted ? EXIT.ok : code;
   // The ready line of a node is no result: a node that has stopped must exit even if its output is not read.
   await waitForFlush(process.stdout, process.argv[2] === 'start' ? 0 : STDOUT_FLUSH_MS);

@@ -82,12 +82,14 @@ export function createProgram(
   const program = new Command('quorate')
     .description('A strongly consistent, distributed key-value store built on Raft.')
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
-    // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
+    // Accept global options only before the command name. Otherwise `quorate put key -V` would print the
+    // version.
     .enablePositionalOptions()
     .helpCommand('help [COMMAND]', 'Show help for a command (full help with --all)')
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
-  // Configure parsing before adding the commands, because they inherit the configuration when they are created.
+  // Configure parsing before adding the commands, because they inherit the configuration when they are
+  // created.
   configureCommander(program, io);
   const runWithSession: RunWithClient = async (command, use) => {
     await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
@@ -96,7 +98,9 @@ export function createProgram(
   return program;
 }
 
-/** Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read. */
+/**
+ * Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read.
+ */
 export async function runInterruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
   using stopping = new StopSignals();
   const interrupt = new AbortController();
@@ -114,8 +118,8 @@ export async function runInterruptible(task: (interrupt: AbortSignal) => Promise
 }
 
 /**
- * Returns an ABORTED error for an interrupted command. It copies the outcome and the operation id from `cause`, so that
- * the user can run `quorate resolve` to learn whether an interrupted write took effect.
+ * Returns an ABORTED error for an interrupted command. It copies the outcome and the operation id from
+ * `cause`, so that the user can run `quorate resolve` to learn whether an interrupted write took effect.
  */
 function toInterruptedError(cause: unknown): QuorateError {
   if (!QuorateError.is(cause)) {
@@ -150,7 +154,10 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
   return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);
 }
 
-/** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
+/**
+ * Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what
+ * failed.
+ */
 export function wantsJson(argv: readonly string[], io: Io): boolean {
   const line = argumentsAsLines(argv);
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];

@@ -30,26 +30,26 @@ const NO_OPTIONS = {};
 
 /**
  * A client of a cluster, returned by `connect`. Calls may run concurrently, so one client can serve a whole
- * application. Writes and linearizable reads go to the leader. Other reads and watches go to the nearest nodes that are
- * up to date.
+ * application. Writes and linearizable reads go to the leader. Other reads and watches go to the nearest
+ * nodes that are up to date.
  *
  * **Errors.** A failed call rejects with a `QuorateError`. Each method lists its specific error codes, and
  * {@link CallOptions} lists the codes that any request can fail with.
  *
- * **Bursts.** The client sends about 1,000 requests at a time, and queues the others in call order. Lease renewals
- * bypass the queue. When the queue holds 256 MiB (keys, values, and 1 KiB per call), further calls reject with
- * `OVERLOADED`.
+ * **Bursts.** The client sends about 1,000 requests at a time, and queues the others in call order. Lease
+ * renewals bypass the queue. When the queue holds 256 MiB (keys, values, and 1 KiB per call), further calls
+ * reject with `OVERLOADED`.
  *
- * **Long-running calls.** `work`, `lead`, `keepRegistered`, `watch`, `observe` and `cache` continue through outages,
- * restarts and membership changes, so they need no retry loop. They fail only with errors that a retry cannot fix, such
- * as `UNAUTHENTICATED`, `PERMISSION_DENIED`, `WRONG_CLUSTER` or `HISTORY_FORKED`.
+ * **Long-running calls.** `work`, `lead`, `keepRegistered`, `watch`, `observe` and `cache` continue through
+ * outages, restarts and membership changes, so they need no retry loop. They fail only with errors that a
+ * retry cannot fix, such as `UNAUTHENTICATED`, `PERMISSION_DENIED`, `WRONG_CLUSTER` or `HISTORY_FORKED`.
  *
- * **Warnings.** A failure that rejects no call is reported through `process.on('warning')`, or on the console in a
- * browser. A client emits at most ten warnings per error code and minute.
+ * **Warnings.** A failure that rejects no call is reported through `process.on('warning')`, or on the console
+ * in a browser. A client emits at most ten warnings per error code and minute.
  *
- * **Recovery.** After `quorate recover`, the client moves to the recovered cluster and loses its session, leases, locks
- * and watches. If the cluster reports a lower revision than the client has seen, because its data was replaced by an
- * older copy, all further calls fail with `HISTORY_FORKED`.
+ * **Recovery.** After `quorate recover`, the client moves to the recovered cluster and loses its session,
+ * leases, locks and watches. If the cluster reports a lower revision than the client has seen, because its
+ * data was replaced by an older copy, all further calls fail with `HISTORY_FORKED`.
  */
 export class Db extends Namespace implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -79,11 +79,11 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Discards the history before a revision. Nodes also compact automatically: by default, they discard history that is
-   * older than 10 minutes while the total exceeds 32 MiB.
+   * Discards the history before a revision. Nodes also compact automatically: by default, they discard
+   * history that is older than 10 minutes while the total exceeds 32 MiB.
    *
-   * @param revision - The oldest revision to keep readable; at least 1. To discard all history, including what remains
-   *   of deleted keys, pass the current revision plus one.
+   * @param revision - The oldest revision to keep readable; at least 1. To discard all history, including
+   *   what remains of deleted keys, pass the current revision plus one.
    * @param options - The timeout and abort signal.
    * @throws
    * - `COMPACTED` if the history is already compacted up to or beyond `revision`.
@@ -100,17 +100,18 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Determines whether a write that failed with outcome `unknown` was applied. The result is final: a write that is
-   * reported as `not-applied` can no longer take effect.
+   * Determines whether a write that failed with outcome `unknown` was applied. The result is final: a write
+   * that is reported as `not-applied` can no longer take effect.
    *
-   * Call this method soon after the failure, because the session stores a limited number of responses. If the outcome
-   * is no longer available, the application has to read the key to find out.
+   * Call this method soon after the failure, because the session stores a limited number of responses. If the
+   * outcome is no longer available, the application has to read the key to find out.
    *
    * @param operation - The error of the write, or its `details.operation`.
    * @param options - The timeout and abort signal.
    * @throws
    * - `SESSION_EXPIRED` or `SEQUENCE_ACKNOWLEDGED` if the cluster has discarded the outcome.
-   * - `INVALID_ARGUMENT` if the error has no `details.operation`, for example because the write had no session.
+   * - `INVALID_ARGUMENT` if the error has no `details.operation`, for example because the write had no
+   *   session.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
     checkArguments('call', arguments, 2);
@@ -125,11 +126,13 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Registers a listener that is called when the cluster becomes unavailable to this client, and when it becomes
-   * available again. The cluster is available while a node that knows a leader responds, so a failover can appear as a
-   * short outage. Without a listener, the client emits one warning when an outage has lasted 6 seconds.
+   * Registers a listener that is called when the cluster becomes unavailable to this client, and when it
+   * becomes available again. The cluster is available while a node that knows a leader responds, so a
+   * failover can appear as a short outage. Without a listener, the client emits one warning when an outage
+   * has lasted 6 seconds.
    *
-   * @param listener - Receives each change. If the cluster is unavailable now, the listener is notified immediately.
+   * @param listener - Receives each change. If the cluster is unavailable now, the listener is notified
+   *   immediately.
    * @returns A function that removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
@@ -141,8 +144,9 @@ export class Db extends Namespace implements AsyncDisposable {
   /**
    * Closes the client, even during an outage. A client keeps its Node.js process running until it is closed.
    *
-   * Pending calls and scans reject with `CLOSED`; a write that was already sent has outcome `unknown`. Loops over
-   * watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its locks.
+   * Pending calls and scans reject with `CLOSED`; a write that was already sent has outcome `unknown`. Loops
+   * over watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its
+   * locks.
    */
   async close(): Promise<void> {
     checkNoOptions(arguments[0]);

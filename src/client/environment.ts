@@ -14,8 +14,9 @@ import type { ConnectOptions } from './arguments/options.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty variable counts as
- * unset. A `connect` with a URL reads no variable, so that the secrets of one cluster are never sent to another.
+ * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty variable
+ * counts as unset. A `connect` with a URL reads no variable, so that the secrets of one cluster are never
+ * sent to another.
  */
 export function connectionFromEnvironment(
   env: Environment,

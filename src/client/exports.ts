@@ -1,4 +1,6 @@
-/** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
+/**
+ * The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`.
+ */
 
 export type { ErrorCode, ErrorDetails, Outcome, QuorateErrorInit } from '../wire/errors.ts';
 export { QuorateError } from '../wire/errors.ts';

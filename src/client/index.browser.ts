@@ -11,13 +11,13 @@ import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts'
 export * from './exports.ts';
 
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have responded
- * or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER if they lead to two clusters, and
- * with UNAVAILABLE if no node responds within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
- * PROTOCOL_MISMATCH as soon as all nodes have rejected.
+ * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have
+ * responded or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER if they lead
+ * to two clusters, and with UNAVAILABLE if no node responds within `timeoutMs`. Rejects with UNAUTHENTICATED,
+ * WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have rejected.
  *
- * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a browser that
- * trusts the CA of the nodes.
+ * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a
+ * browser that trusts the CA of the nodes.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   checkArguments('connect', arguments, 2);
@@ -41,7 +41,10 @@ declare class WebSocket {
   close(): void;
 }
 
-/** A node closes the WebSocket with this code to reject credentials. A browser would hide HTTP 401 from the page. */
+/**
+ * A node closes the WebSocket with this code to reject credentials. A browser would hide HTTP 401 from the
+ * page.
+ */
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
@@ -58,8 +61,8 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
     if (isBuffer(data)) events.frame(new Uint8Array(data));
     else events.malformed('unexpected text frame');
   });
-  // Errors are ignored: a `close` event always follows, and the error event carries no reason. The listener is needed
-  // because some WebSocket polyfills throw without one.
+  // Errors are ignored: a `close` event always follows, and the error event carries no reason. The listener
+  // is needed because some WebSocket polyfills throw without one.
   socket.addEventListener('error', () => {});
   socket.addEventListener('close', ({ code, reason }) => {
     const why = reason === '' ? `${fallback} (${code})` : reason;
@@ -72,8 +75,8 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
 };
 
 /**
- * Whether `data` is an ArrayBuffer. Unlike `instanceof`, this also works for a buffer from another JavaScript realm,
- * which occurs in simulated browsers.
+ * Whether `data` is an ArrayBuffer. Unlike `instanceof`, this also works for a buffer from another JavaScript
+ * realm, which occurs in simulated browsers.
  */
 function isBuffer(data: unknown): data is ArrayBuffer {
   return Object.prototype.toString.call(data) === '[object ArrayBuffer]';

@@ -37,9 +37,11 @@ import { transactScope } from './transact-scope.ts';
 export * from './exports.ts';
 
 /**
- * Connects to the cluster that the environment variables describe. An option overrides the corresponding variable.
+ * Connects to the cluster that the environment variables describe. An option overrides the corresponding
+ * variable.
  *
- * - `QUORATE_ENDPOINTS` is the URL. If it is unset or empty, the client uses the three addresses of `quorate demo`.
+ * - `QUORATE_ENDPOINTS` is the URL. If it is unset or empty, the client uses the three addresses of
+ *   `quorate demo`.
  * - `QUORATE_TLS` and `QUORATE_ACCESS_TOKEN` set the options `tls` and `accessToken`.
  * - `QUORATE_USER` sets `user` and `password`, in the form `NAME:PASSWORD`.
  *
@@ -49,14 +51,17 @@ export * from './exports.ts';
  */
 export function connect(options: ConnectOptions): Promise<Db>;
 /**
- * Connects to a cluster and returns a client. The call resolves when every address in the URL has responded or failed,
- * and at most 250 ms after the first response. The client discovers the other members and reconnects automatically.
+ * Connects to a cluster and returns a client. The call resolves when every address in the URL has responded
+ * or failed, and at most 250 ms after the first response. The client discovers the other members and
+ * reconnects automatically.
  *
- * The URL may contain credentials, as in `quorates://ann:secret@a:7400`. Encode them with `encodeURIComponent`. If you
- * pass a URL, the SDK reads no environment variables, so the credentials of one cluster are never sent to another.
+ * The URL may contain credentials, as in `quorates://ann:secret@a:7400`. Encode them with
+ * `encodeURIComponent`. If you pass a URL, the SDK reads no environment variables, so the credentials of one
+ * cluster are never sent to another.
  *
- * @param url - `quorate://` followed by comma-separated `HOST:PORT` addresses, or `quorates://` for TLS. The default is
- *   `QUORATE_ENDPOINTS`. Browsers require a URL. The address of a reverse proxy may end with a path prefix.
+ * @param url - `quorate://` followed by comma-separated `HOST:PORT` addresses, or `quorates://` for TLS. The
+ *   default is `QUORATE_ENDPOINTS`. Browsers require a URL. The address of a reverse proxy may end with a
+ *   path prefix.
  * @param options - Credentials, the default timeout, and connection behavior.
  * @throws
  * - `UNAVAILABLE` if no node responds within `timeoutMs`.
@@ -92,8 +97,9 @@ function isOptions(value: unknown): value is ConnectOptions {
 const TCP_OPTIONS = { lookup };
 
 /**
- * All clients of a process share its event loop, so they share these limits too. Each step of a TLS handshake takes
- * milliseconds of CPU time, and delays the renewals of the clients that are connected, so its limit is lower.
+ * All clients of a process share its event loop, so they share these limits too. Each step of a TLS handshake
+ * takes milliseconds of CPU time, and delays the renewals of the clients that are connected, so its limit is
+ * lower.
  */
 const plainHandshakes = new HandshakeQueue(16, whenStalled);
 const tlsHandshakes = new HandshakeQueue(4, whenStalled);
@@ -102,7 +108,10 @@ const STALL_CHECK_MS = 100;
 const MAX_STALL_CHECKS = 10;
 const MAX_IDLE_UTILIZATION = 0.5;
 
-/** A handshake counts as stalled after 100 ms if this process has had time for more work, and otherwise after a second. */
+/**
+ * A handshake counts as stalled after 100 ms if this process has had time for more work, and otherwise after
+ * a second.
+ */
 function whenStalled(release: () => void): () => void {
   const before = performance.eventLoopUtilization();
   let checkCount = 0;
@@ -139,13 +148,13 @@ function openWebSocket(
       request.once('socket', enforceConnectTimeout);
       request.end();
     },
-    // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js application
-    // is not such a page, so it uses a mask of zeros, which saves the masking work.
+    // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js
+    // application is not such a page, so it uses a mask of zeros, which saves the masking work.
     generateMask: (mask) => mask.fill(0),
   });
   const end = new CloseReason();
-  // Listen only once `ws` does: an earlier listener would swallow a rejection that arrives together with the upgrade.
-  // Go ahead of its listener, so that bytes are reported before the frame that they complete.
+  // Listen only once `ws` does: an earlier listener would swallow a rejection that arrives together with the
+  // upgrade. Go ahead of its listener, so that bytes are reported before the frame that they complete.
   socket.on('upgrade', ({ socket: tcp }) =>
     socket.once('open', () => tcp.prependListener('data', () => events.onBytes())),
   );
@@ -159,7 +168,8 @@ function openWebSocket(
     if (isBinary && isBytes(data)) events.frame(data);
     else events.malformed('unexpected text frame');
   });
-  // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
+  // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the
+  // error.
   socket.on('error', (error) => {
     const failure = errorFromTlsFailure(error, tls.ca !== undefined);
     if (failure === null) end.record(describeSocketError(error));
@@ -182,8 +192,8 @@ const REJECTIONS: Readonly<Record<number, ErrorCode>> = {
 const MAX_REJECTION_CHARACTERS = 4_096;
 
 /**
- * Returns why the handshake was rejected, and never rejects. It reads the body, because many proxies replace the text of
- * the status line. The timeout of the handshake limits the wait.
+ * Returns why the handshake was rejected, and never rejects. It reads the body, because many proxies replace
+ * the text of the status line. The timeout of the handshake limits the wait.
  */
 async function readRejection(response: IncomingMessage): Promise<Parameters<SocketEvents['closed']>> {
   const { statusCode = 0, headers } = response;
@@ -222,10 +232,16 @@ class CloseReason {
 
 type ParsedCertificates = TlsOptions & { readonly secureContext: SecureContext };
 
-/** The certificates that each client last used. Parsing them costs several times as much as a refused connection. */
+/**
+ * The certificates that each client last used. Parsing them costs several times as much as a refused
+ * connection.
+ */
 const parsedCertificates = new WeakMap<ClientCredentials, ParsedCertificates>();
 
-/** Returns the client's current certificates. A directory is read for each connection, because they may be renewed. */
+/**
+ * Returns the client's current certificates. A directory is read for each connection, because they may be
+ * renewed.
+ */
 function loadCertificates(client: ClientCredentials, tls: string | TlsOptions): ClientOptions {
   const { ca, cert, key } = typeof tls === 'string' ? readTlsDirectory(tls) : tls;
   const known = parsedCertificates.get(client);
@@ -235,12 +251,14 @@ function loadCertificates(client: ClientCredentials, tls: string | TlsOptions): 
   return parsed;
 }
 
-/** Timeout for the TCP handshake. After this time, a new attempt is faster than waiting for TCP to retransmit. */
+/**
+ * Timeout for the TCP handshake. After this time, a new attempt is faster than waiting for TCP to retransmit.
+ */
 const CONNECT_MS = 2_000;
 
 function enforceConnectTimeout(socket: TcpSocket): void {
-  // After the timeout, wait one more event-loop turn before destroying the socket. The connection may have been
-  // established while this process was too busy to notice.
+  // After the timeout, wait one more event-loop turn before destroying the socket. The connection may have
+  // been established while this process was too busy to notice.
   const check = (): void =>
     void setImmediate(() => {
       if (socket.connecting) socket.destroy(new Error(`connection timed out after ${CONNECT_MS} ms`));
@@ -248,7 +266,10 @@ function enforceConnectTimeout(socket: TcpSocket): void {
   setTimeout(check, CONNECT_MS).unref();
 }
 
-/** Timeout for the WebSocket closing handshake, which a hung node never completes. The socket is then destroyed. */
+/**
+ * Timeout for the WebSocket closing handshake, which a hung node never completes. The socket is then
+ * destroyed.
+ */
 const CLOSE_TIMEOUT_MS = 500;
 
 class NodeSocket implements ClientSocket {
@@ -271,8 +292,8 @@ class NodeSocket implements ClientSocket {
 }
 
 /**
- * Returns an error's message. If a host has several addresses, Node.js reports an AggregateError with no message of its
- * own, so the messages of its inner errors are joined.
+ * Returns an error's message. If a host has several addresses, Node.js reports an AggregateError with no
+ * message of its own, so the messages of its inner errors are joined.
  */
 function describeSocketError(error: Error): string {
   return 'errors' in error && Array.isArray(error.errors)
@@ -282,7 +303,8 @@ function describeSocketError(error: Error): string {
 
 const node: Platform = {
   ...createBasePlatform({ performance, setTimeout, clearTimeout }),
-  // The `Date` of a new context is real even if an application's test has faked the global one before it loads the SDK.
+  // The `Date` of a new context is real even if an application's test has faked the global one before it
+  // loads the SDK.
   wallNow: runInNewContext('Date.now'),
   openSocket,
   // The end of a turn serves all calls and listeners, whichever call has asked for it.

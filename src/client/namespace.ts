@@ -32,8 +32,8 @@ import type { Leases } from './leases/leases.ts';
 const NO_OPTIONS = {};
 
 /**
- * A view of the keys, locks, elections, semaphores and queues whose names begin with a prefix. `db.namespace` and
- * `db.withCodec` return one. The client itself is the namespace with the empty prefix.
+ * A view of the keys, locks, elections, semaphores and queues whose names begin with a prefix. `db.namespace`
+ * and `db.withCodec` return one. The client itself is the namespace with the empty prefix.
  *
  * @typeParam In - The type of the values that writes accept.
  * @typeParam Out - The type of the values that reads return.
@@ -60,9 +60,9 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Returns a view that prepends `prefix` to every key and name: in `db.namespace('app/')`, the key `a` is stored as
-   * `app/a`, and the lock `a` is the lock `app/a`. Ranges are limited to the namespace, so `{ prefix: '' }` selects all
-   * its keys. Namespaces can be nested, and keep the codec.
+   * Returns a view that prepends `prefix` to every key and name: in `db.namespace('app/')`, the key `a` is
+   * stored as `app/a`, and the lock `a` is the lock `app/a`. Ranges are limited to the namespace, so
+   * `{ prefix: '' }` selects all its keys. Namespaces can be nested, and keep the codec.
    *
    * The permission `use app/*` covers the whole namespace `app/`, except that managing fences requires `all`.
    *
@@ -74,8 +74,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Returns a view of the same namespace that encodes and decodes the values of keys, queues and elections with a
-   * codec.
+   * Returns a view of the same namespace that encodes and decodes the values of keys, queues and elections
+   * with a codec.
    *
    * @param codec - `json()`, `msgpack()` or a custom codec.
    * @example
@@ -89,8 +89,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
-   * it are deleted. Use `keepRegistered` for a key that must come back after an outage.
+   * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys
+   * attached to it are deleted. Use `keepRegistered` for a key that must come back after an outage.
    *
    * @param options - The TTL, and optionally the lease ID.
    * @throws
@@ -105,12 +105,12 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Keeps a key in the store while this application runs, for service discovery. The SDK writes the key with a lease,
-   * and writes it again whenever it has expired or was deleted. The last writer owns the key, so a restarted process
-   * takes it over immediately. Use a lock if you need mutual exclusion.
+   * Keeps a key in the store while this application runs, for service discovery. The SDK writes the key with
+   * a lease, and writes it again whenever it has expired or was deleted. The last writer owns the key, so a
+   * restarted process takes it over immediately. Use a lock if you need mutual exclusion.
    *
-   * When `signal` aborts or the client is closed, the SDK deletes the key. During an outage, it lets the key expire
-   * instead.
+   * When `signal` aborts or the client is closed, the SDK deletes the key. During an outage, it lets the key
+   * expire instead.
    *
    * @param key - The key, relative to the namespace.
    * @param value - The value to publish, such as the address of this instance.
@@ -126,12 +126,13 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Waits for a distributed lock and returns its handle. Clients acquire the lock in the order in which they requested
-   * it. The lock is held until it is released, or until `ttlMs` after its holder has crashed or become disconnected.
+   * Waits for a distributed lock and returns its handle. Clients acquire the lock in the order in which they
+   * requested it. The lock is held until it is released, or until `ttlMs` after its holder has crashed or
+   * become disconnected.
    *
-   * The call keeps waiting through failovers, outages, overload and a full store. After an outage longer than `ttlMs`,
-   * the client rejoins the wait queue at the end. Locks are not reentrant: a client that requests a lock it holds waits
-   * for itself.
+   * The call keeps waiting through failovers, outages, overload and a full store. After an outage longer than
+   * `ttlMs`, the client rejoins the wait queue at the end. Locks are not reentrant: a client that requests a
+   * lock it holds waits for itself.
    *
    * @param name - The name of the lock, relative to the namespace.
    * @param options - The TTL, the name of the holder, and how long to wait.
@@ -163,8 +164,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Waits for a lock, runs a function, and releases the lock, even if the function throws. Losing the lock does not
-   * interrupt the function, so it should observe `lock.lost` or write with the `fence` option.
+   * Waits for a lock, runs a function, and releases the lock, even if the function throws. Losing the lock
+   * does not interrupt the function, so it should observe `lock.lost` or write with the `fence` option.
    *
    * @param name - The name of the lock, relative to the namespace.
    * @param work - The function to run while the lock is held.
@@ -215,8 +216,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Releases a lock, leadership or permit that another client holds. The holder's `lost` signal aborts and its fenced
-   * writes are rejected, but its code may still be running.
+   * Releases a lock, leadership or permit that another client holds. The holder's `lost` signal aborts and
+   * its fenced writes are rejected, but its code may still be running.
    *
    * @param name - The name of the lock, relative to the namespace.
    * @param token - The fencing token of the holder, from `lockStatus` or `listLocks`.
@@ -243,10 +244,12 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Returns a handle for a semaphore, which is a lock that several clients can hold at a time. Sends no request.
+   * Returns a handle for a semaphore, which is a lock that several clients can hold at a time. Sends no
+   * request.
    *
    * @param name - The name of the semaphore, relative to the namespace.
-   * @param permits - The maximum number of holders; an integer of at least 1. All clients must pass the same number.
+   * @param permits - The maximum number of holders; an integer of at least 1. All clients must pass the same
+   *   number.
    */
   semaphore(name: string, permits: number): Semaphore {
     checkArgumentCount(arguments, 2);
@@ -265,7 +268,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate.
+   * Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside
+   * Quorate.
    *
    * @param grant - A lock handle, or `{ lock: name, token }` in another process.
    * @param options - The timeout and abort signal.

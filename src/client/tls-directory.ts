@@ -9,8 +9,8 @@ import { errorCodeOf, messageOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
 
 /**
- * Reads the CA, the client certificate and its key from a directory; throws INVALID_ARGUMENT if it cannot. The client
- * certificate and key may both be absent, because a client with an access token needs neither.
+ * Reads the CA, the client certificate and its key from a directory; throws INVALID_ARGUMENT if it cannot.
+ * The client certificate and key may both be absent, because a client with an access token needs neither.
  */
 export function readTlsDirectory(dir: string): TlsOptions {
   const ca = readOptionalFile(dir, TLS_FILES.ca);

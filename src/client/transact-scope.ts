@@ -1,9 +1,14 @@
-/** Tells whether the running code was called by the function of a `transact` that has not returned yet. For Node.js only. */
+/**
+ * Tells whether the running code was called by the function of a `transact` that has not returned yet. For
+ * Node.js only.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 import type { TransactScope } from './requests/platform.ts';
 
-/** One run of a function. Timers and promises that it has created keep this object after the run has finished. */
+/**
+ * One run of a function. Timers and promises that it has created keep this object after the run has finished.
+ */
 interface Run {
   readonly client: object;
   isOpen: boolean;

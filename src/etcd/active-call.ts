@@ -17,7 +17,10 @@ interface ActiveCallOptions {
   readonly link: NodeLink;
   readonly sender: CallerIdentity;
   readonly headers: IncomingHttpHeaders;
-  /** The stream to which the response is written. It closes when the call is complete, canceled or disconnected. */
+  /**
+   * The stream to which the response is written. It closes when the call is complete, canceled or
+   * disconnected.
+   */
   readonly response: Writable;
 }
 
@@ -38,7 +41,8 @@ export class ActiveCall implements CallContext {
     this.link = link;
     this.actions = sender.actions;
     this.isAnonymous = sender.credential === '' && node.needsCredentials;
-    // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with `grpc-metadata-`.
+    // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with
+    // `grpc-metadata-`.
     this.requiresLeader =
       (firstMetadataValue(headers, 'hasleader') ?? firstMetadataValue(headers, 'grpc-metadata-hasleader')) ===
       'true';
@@ -47,8 +51,8 @@ export class ActiveCall implements CallContext {
   }
 
   /**
-   * Aborts when the response stream closes. The signal is created on first use, because most calls do not need it, and
-   * creating it costs as much as the rest of a call.
+   * Aborts when the response stream closes. The signal is created on first use, because most calls do not
+   * need it, and creating it costs as much as the rest of a call.
    */
   get signal(): AbortSignal {
     if (this.#signal !== null) return this.#signal;

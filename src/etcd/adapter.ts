@@ -1,4 +1,6 @@
-/** Serves etcd clients on the node's client port, both gRPC calls over HTTP/2 and calls to the JSON gateway. */
+/**
+ * Serves etcd clients on the node's client port, both gRPC calls over HTTP/2 and calls to the JSON gateway.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
   constants,
@@ -36,8 +38,8 @@ import { totalLength } from './protobuf/streamed.ts';
 import { isUnauthenticatedWatch, rejectWatches } from './rejected-watch.ts';
 
 /**
- * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
- * such a put would take several round trips.
+ * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of
+ * 64 KiB, such a put would take several round trips.
  */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 
@@ -47,18 +49,21 @@ const KEEP_ALIVE_MS = 30_000;
 const RESPONSE_TIMEOUT_MS = 300_000;
 
 /**
- * The only path of the JSON gateway that a web page may use without `ADMIN_REQUEST_HEADER`, as it may use `GET /v1/kv`.
+ * The only path of the JSON gateway that a web page may use without `ADMIN_REQUEST_HEADER`, as it may use
+ * `GET /v1/kv`.
  */
 const BROWSER_ALLOWED_PATH = '/kv/range';
 const CROSS_ORIGIN_MESSAGE = `a request with an Origin requires the header "${ADMIN_REQUEST_HEADER}: 1" (CSRF protection)`;
 
-/** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
+/**
+ * The adapter charges its time to this principal if several clients share one connection. It is never paused.
+ */
 const SHARED_PRINCIPAL: Principal = 'node';
 
 interface AdapterHost extends CallCounterDeps {
   /**
-   * Resolves when the node's scheduler lets the principal run a small piece of work. The adapter awaits it before each
-   * piece, so that Raft heartbeats and other clients are not delayed.
+   * Resolves when the node's scheduler lets the principal run a small piece of work. The adapter awaits it
+   * before each piece, so that Raft heartbeats and other clients are not delayed.
    */
   readonly wait: (principal: Principal) => Promise<void>;
   /** Returns the time that the principal may still use in the current event-loop turn. */
@@ -90,8 +95,8 @@ export class EtcdAdapter {
     this.#counter = new CallCounter(host);
     this.#links = new LinkPool(host.wait);
     this.#server = createServer({
-      // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js rejects new calls
-      // while it sends a large response. Quorate limits the memory of clients itself.
+      // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js rejects new
+      // calls while it sends a large response. Quorate limits the memory of clients itself.
       maxSessionMemory: 1_024,
       // No limit of streams is announced, because clients would make further calls wait without an error.
       settings: { initialWindowSize: WINDOW_BYTES },
@@ -105,8 +110,8 @@ export class EtcdAdapter {
   }
 
   /**
-   * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the principal
-   * that the connection itself identifies; null if its calls have to bring tokens.
+   * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the
+   * principal that the connection itself identifies; null if its calls have to bring tokens.
    */
   serveGrpcConnection(socket: Socket, admit: IdentifyCaller, owner: Principal | null): void {
     if (socket.destroyed) return;
@@ -237,8 +242,8 @@ export class EtcdAdapter {
     // The node may have closed the connection to free memory.
     if (socket.destroyed) return undefined;
     const call = this.#createCall(stream, socket, sender, headers);
-    // Abort the call if its credentials expire or are revoked while it runs. Unary calls need this too, because they
-    // can also last long: a call may wait for a lock, or the client may send its request slowly.
+    // Abort the call if its credentials expire or are revoked while it runs. Unary calls need this too,
+    // because they can also last long: a call may wait for a lock, or the client may send its request slowly.
     const ended = sender.watchCredentials?.(() => abortCall(stream, etcdError('invalidToken')));
     if (ended !== undefined) stream.on('close', ended);
     const maxRequestBytes = connection.isAnonymous
@@ -262,7 +267,9 @@ export class EtcdAdapter {
     });
   }
 
-  /** Sends GOAWAY on all HTTP/2 connections, so that clients move to other nodes. Calls in progress continue. */
+  /**
+   * Sends GOAWAY on all HTTP/2 connections, so that clients move to other nodes. Calls in progress continue.
+   */
   sendGoaway(): void {
     for (const session of this.#sessions.values()) session.close();
   }
@@ -280,8 +287,8 @@ export class EtcdAdapter {
 }
 
 /**
- * Returns true if a web page may have sent the request without the node's consent. Every etcd call is a POST, which a
- * browser sends without a CORS preflight, and always with an `Origin`.
+ * Returns true if a web page may have sent the request without the node's consent. Every etcd call is a POST,
+ * which a browser sends without a CORS preflight, and always with an `Origin`.
  */
 function isFromWebPage(headers: IncomingHttpHeaders): boolean {
   return headers['origin'] !== undefined && headers[ADMIN_REQUEST_HEADER] === undefined;

@@ -8,8 +8,8 @@ import type { EtcdMethod } from './methods/method.ts';
 import { METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 
 /**
- * A client that cancels a call after this share of its timeout has given up because of that timeout. Its clock started
- * before the call arrived.
+ * A client that cancels a call after this share of its timeout has given up because of that timeout. Its
+ * clock started before the call arrived.
  */
 const TIMED_OUT_SHARE = 0.9;
 

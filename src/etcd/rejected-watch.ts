@@ -1,7 +1,7 @@
 /**
- * Handles a stream of watches that has no valid login. As in etcd, each watch is created and canceled in one response:
- * after an error of the stream alone, the npm package `etcd3` would reconnect for ever and report nothing. Python's
- * `etcd3` ignores that response, so the stream then fails too. No request reaches the node.
+ * Handles a stream of watches that has no valid login. As in etcd, each watch is created and canceled in one
+ * response: after an error of the stream alone, the npm package `etcd3` would reconnect for ever and report
+ * nothing. Python's `etcd3` ignores that response, so the stream then fails too. No request reaches the node.
  */
 import type { ServerHttp2Stream } from 'node:http2';
 

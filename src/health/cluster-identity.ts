@@ -10,8 +10,8 @@ export const SPLIT_BRAIN_HINT =
   `After a restore, the restored cluster has the higher revision: start the other nodes from their restored directories. ${REPEATED_RESTORE_HINT}`;
 
 /**
- * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
- * null if the nodes that respond belong to at most one cluster.
+ * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still
+ * runs; null if the nodes that respond belong to at most one cluster.
  */
 export function describeSplitBrain(nodes: readonly NodeReport[]): string | null {
   const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
@@ -28,8 +28,8 @@ export function describeSplitBrain(nodes: readonly NodeReport[]): string | null 
 }
 
 /**
- * Describes two leaders of different histories. They have one cluster ID if one runs on an old copy of its data. If no
- * node dials that one, only a client that reaches both can notice.
+ * Describes two leaders of different histories. They have one cluster ID if one runs on an old copy of its
+ * data. If no node dials that one, only a client that reaches both can notice.
  */
 function describeTwoLeaders(up: readonly (NodeStatus & { readonly client: string })[]): string | null {
   const leaders = up.filter((node) => node.id === node.leader && listsAsMember(node, node));
@@ -45,9 +45,9 @@ function describeTwoLeaders(up: readonly (NodeStatus & { readonly client: string
 }
 
 /**
- * Whether `one` cannot be an earlier or later leader of the history of `other`. That is so if neither is a member for
- * the other. It is also so if `one` is its own only member and `other` has a newer membership, since only `one` could
- * have made that change.
+ * Whether `one` cannot be an earlier or later leader of the history of `other`. That is so if neither is a
+ * member for the other. It is also so if `one` is its own only member and `other` has a newer membership,
+ * since only `one` could have made that change.
  */
 function hasDivergedFrom(one: NodeStatus, other: NodeStatus): boolean {
   if (listsAsMember(one, other)) return false;
@@ -76,7 +76,8 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
       ? 'start the other members, or restore a backup'
       : `start ${down.join(', ')}, which may have the only remaining copy of the data`);
   const waiting: Finding = { cause: 'not-bootstrapped', nodes: ids, what, command: null };
-  // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
+  // Nodes with different lists do not connect, so the observer may know only one side. That side reports the
+  // handshake.
   const difference =
     describeNameMismatch(statuses) ?? describePeerMismatch(statuses) ?? rejections[0]?.message;
   if (difference === undefined) return [waiting];
@@ -101,7 +102,10 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   ];
 }
 
-/** Returns the empty nodes whose cluster name or list of peers differs from that of most nodes; none if all differ. */
+/**
+ * Returns the empty nodes whose cluster name or list of peers differs from that of most nodes; none if all
+ * differ.
+ */
 function oddNodesAmong(statuses: readonly NodeStatus[]): readonly string[] {
   const differs = (from: string, to: string): boolean => {
     const [one, other] = [from, to].map((id) => statuses.find((status) => status.id === id));
@@ -122,7 +126,10 @@ function describeNameMismatch(statuses: readonly NodeStatus[]): string | null {
   return `the cluster names differ: ${statuses.map(({ id, cluster }) => `${id} has "${cluster}"`).join(', ')}`;
 }
 
-/** Describes two empty nodes that were started with different lists of peers; null if all lists name the same nodes. */
+/**
+ * Describes two empty nodes that were started with different lists of peers; null if all lists name the same
+ * nodes.
+ */
 export function describePeerMismatch([first, ...others]: readonly NodeStatus[]): string | null {
   if (first === undefined) return null;
   const other = others.find((status) => formatMemberIds(status) !== formatMemberIds(first));

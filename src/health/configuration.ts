@@ -1,4 +1,6 @@
-/** Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups. */
+/**
+ * Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups.
+ */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
@@ -18,7 +20,8 @@ export function checkVersions({ responding }: HealthCheckInput): readonly Findin
 export function checkSettingsMatch({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const names = new Set(responding.flatMap(({ status }) => Object.keys(status.settings)));
   const compared = [...names].toSorted().flatMap((name): readonly Finding[] => {
-    // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
+    // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left
+    // out.
     const by = groupNodesBy(responding, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
@@ -26,23 +29,24 @@ export function checkSettingsMatch({ responding, unreachable }: HealthCheckInput
     return [{ cause: 'config-mismatch', nodes: fewest, what, command: null }];
   });
   if (compared.length > 0 || unreachable.length === 0) return compared;
-  // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
+  // The nodes also compare their settings in the handshake, which covers a node that the observer cannot
+  // reach.
   const [what] = responding.flatMap(({ status }) => status.settingMismatches);
   if (what === undefined) return [];
   return [{ cause: 'config-mismatch', nodes: [], what, command: null }];
 }
 
 /**
- * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
- * their peer address, so a host with two addresses counts as two hosts.
+ * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are
+ * identified by their peer address, so a host with two addresses counts as two hosts.
  */
 export function checkSharedHosts({ present, size }: HealthCheckInput): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
   const [host = '', nodes = []] = [...by].toSorted(([, a], [, b]) => b.length - a.length)[0] ?? [];
-  // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes, which
-  // cannot tolerate a failure wherever they run.
+  // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes,
+  // which cannot tolerate a failure wherever they run.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
   if (isLoopback(host)) {
     // A demo runs all nodes on one host on purpose.
@@ -83,7 +87,10 @@ export function checkBackups({ responding, unreachable }: HealthCheckInput): rea
   return [{ cause: 'backup-overdue', nodes: [], what, command }];
 }
 
-/** Reports a backup job that cannot use its directory, and a log archive that has stopped since the last backup. */
+/**
+ * Reports a backup job that cannot use its directory, and a log archive that has stopped since the last
+ * backup.
+ */
 export function checkBackupDirectory({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
   const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
@@ -114,8 +121,8 @@ const END_OF_LIFE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds nodes on a Node.js that gets no more security fixes, each by its own wall-clock time. A version that is not in the
- * table is newer, and counts as supported.
+ * Finds nodes on a Node.js that gets no more security fixes, each by its own wall-clock time. A version that
+ * is not in the table is newer, and counts as supported.
  */
 export function checkNodejsVersion({ responding }: HealthCheckInput): readonly Finding[] {
   return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
@@ -141,7 +148,10 @@ export function checkNodejsHooks({ responding }: HealthCheckInput): readonly Fin
   );
 }
 
-/** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
+/**
+ * Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or
+ * start.
+ */
 export function checkCertificates(facts: HealthCheckInput): readonly Finding[] {
   const dated = facts.responding.flatMap((node) => {
     const { certificateValidMs: validMs } = node.status;

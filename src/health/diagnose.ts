@@ -1,5 +1,6 @@
 /**
- * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this result.
+ * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this
+ * result.
  */
 
 import { checkInitialized, describeSplitBrain, SPLIT_BRAIN_HINT } from './cluster-identity.ts';
@@ -111,7 +112,10 @@ export function diagnose(report: ClusterReport): ClusterHealth {
   return { findings, failedChecks, leader, size, needed, available, failureTolerance, zones, partition };
 }
 
-/** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */
+/**
+ * The checks assume one cluster. With several or none, they would blame the network for the missing
+ * connections.
+ */
 function runChecks(facts: HealthCheckInput): readonly Finding[] {
   const { report } = facts;
   const conflict = describeSplitBrain(report.nodes);

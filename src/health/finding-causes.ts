@@ -1,20 +1,25 @@
 /**
- * The causes of all findings, the worst first. docs/reference/doctor.md is generated from this table. The names of the causes
- * must stay stable, because scripts read them.
+ * The causes of all findings, the worst first. docs/reference/doctor.md is generated from this table. The
+ * names of the causes must stay stable, because scripts read them.
  */
 
-/** `critical`: clients are affected now. `warning`: an operator has to act. `note`: nothing has to be done. */
+/**
+ * `critical`: clients are affected now. `warning`: an operator has to act. `note`: nothing has to be done.
+ */
 export type Severity = 'critical' | 'warning' | 'note';
 
 interface CauseInfo {
   readonly level: Severity;
   /**
-   * Set if `quorate status --check` fails with this finding: the cluster is degraded, or would be degraded after a
-   * restart, so an operator must not take down a node.
+   * Set if `quorate status --check` fails with this finding: the cluster is degraded, or would be degraded
+   * after a restart, so an operator must not take down a node.
    * Other findings, such as a slow disk, must not block the restart that may fix them.
    */
   readonly check?: 'fails' | 'fails if the node responds';
-  /** Missing for a finding about the present. One about the past lasts for 15 minutes; `node-wiped` for 24 hours. */
+  /**
+   * Missing for a finding about the present. One about the past lasts for 15 minutes; `node-wiped` for 24
+   * hours.
+   */
   readonly about?: 'past' | 'future';
   readonly meaning: string;
 }
@@ -331,8 +336,9 @@ export interface Finding {
   /** Describes the problem, with the measured values, and any remedy that `command` cannot give. */
   readonly what: string;
   /**
-   * A command that is safe to paste: it has no placeholder, destroys nothing, and works however the node is run. If it
-   * must run on a certain host, a comment after `#` says which. It is null if `what` says in words what to do.
+   * A command that is safe to paste: it has no placeholder, destroys nothing, and works however the node is
+   * run. If it must run on a certain host, a comment after `#` says which. It is null if `what` says in words
+   * what to do.
    */
   readonly command: string | null;
 }

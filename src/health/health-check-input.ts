@@ -1,4 +1,6 @@
-/** Derives from the statuses what several checks need: which voters respond, which node leads, and the quorum. */
+/**
+ * Derives from the statuses what several checks need: which voters respond, which node leads, and the quorum.
+ */
 
 import { isConnectedTo, type MemberStatus, type NodeStatus } from '../admin/status.ts';
 import { type ClusterReport, currentMembers, currentVoters, type NodeReport, statusesOf } from './report.ts';
@@ -89,19 +91,24 @@ export function replicatingVoters(facts: HealthCheckInput): readonly NodeReport[
 }
 
 /**
- * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A node without
- * a leader is not checked: after a restart it may not know yet that its vote is committed.
+ * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A
+ * node without a leader is not checked: after a restart it may not know yet that its vote is committed.
  */
 export function isRejoining({ hasVote, leader }: NodeStatus): boolean {
   return !hasVote && leader !== null;
 }
 
-/** Whether the node had begun to replace a voter with its name, and has lost the leader that would give it the vote. */
+/**
+ * Whether the node had begun to replace a voter with its name, and has lost the leader that would give it the
+ * vote.
+ */
 export function isRejoinStalled({ phase, isVoter, hasVote, leader }: NodeStatus): boolean {
   return phase === 'serving' && leader === null && !isVoter && !hasVote;
 }
 
-/** Returns a reason for which either of the two nodes has just rejected the other; undefined if there is none. */
+/**
+ * Returns a reason for which either of the two nodes has just rejected the other; undefined if there is none.
+ */
 export function findPeerRejection(
   { responding }: HealthCheckInput,
   one: string,

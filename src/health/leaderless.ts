@@ -4,15 +4,18 @@
 export const SAME_EVENT_WINDOW_MS = 2_000;
 
 export interface LeaderObservation {
-  /** When the node learned of the leader, in milliseconds on any clock that is the same for all observations. */
+  /**
+   * When the node learned of the leader, in milliseconds on any clock that is the same for all observations.
+   */
   readonly at: number;
   /** How long the node had known no leader by then. */
   readonly leaderlessMs: number;
 }
 
 /**
- * Returns how long the cluster had no leader, or 0 if that is unknown. A node that was isolated reports too much, and one
- * that was paused or restarted too little. So only the nodes that saw the election count, and they must agree.
+ * Returns how long the cluster had no leader, or 0 if that is unknown. A node that was isolated reports too
+ * much, and one that was paused or restarted too little. So only the nodes that saw the election count, and
+ * they must agree.
  */
 export function leaderlessDurationMs(observations: readonly LeaderObservation[]): number {
   const electedAt = Math.min(...observations.map(({ at }) => at));

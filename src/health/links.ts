@@ -14,8 +14,8 @@ const NETWORK_ADVICE = 'check firewall rules, routing and the peer addresses';
 export const RECONNECT_GRACE_MS = 2_000;
 
 function linkableNodes(facts: HealthCheckInput): readonly RespondingNode[] {
-  // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A retired node
-  // keeps no connection.
+  // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A
+  // retired node keeps no connection.
   return facts.responding.filter(
     ({ status: { phase, clusterId, forks } }) =>
       phase !== 'starting' && phase !== 'retired' && clusterId !== null && forks.length === 0,
@@ -67,7 +67,10 @@ function isLinkedOrUnlisted({ status }: RespondingNode, to: string): boolean {
   return status.members.find(({ id }) => id === to)?.linked !== false;
 }
 
-/** Returns the nodes that `first` reaches, also through others, sorted. A rejection shows that the network works. */
+/**
+ * Returns the nodes that `first` reaches, also through others, sorted. A rejection shows that the network
+ * works.
+ */
 function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
   const reports = (from: string, to: string): boolean =>
     facts.responding.some(({ id, status }) => id === from && isConnectedTo(status, to));
@@ -84,7 +87,9 @@ function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
 }
 
 interface NetworkPartition {
-  /** Two or more groups of running nodes. The first has quorum; failing that, the leader or the most nodes. */
+  /**
+   * Two or more groups of running nodes. The first has quorum; failing that, the leader or the most nodes.
+   */
   readonly sides: readonly (readonly string[])[];
   /** A clause that says which side has quorum. */
   readonly quorum: string;
@@ -147,7 +152,10 @@ function describeMissingLinks(
   return [{ cause: 'link-missing', nodes, what, command: probePeerCommand(facts, ...first) }];
 }
 
-/** Names each pair of nodes once. If all pairs have a node in common, it comes first, since it is the likely cause. */
+/**
+ * Names each pair of nodes once. If all pairs have a node in common, it comes first, since it is the likely
+ * cause.
+ */
 export function formatPairs(pairs: readonly (readonly string[])[]): string {
   const ids = [...new Set(pairs.flat())].toSorted();
   const common = ids.find((id) => pairs.every((pair) => pair.includes(id)));

@@ -90,7 +90,8 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
     const what = `${id} is not reachable from this client${at} (${error}), but it is ${id === facts.leader ? 'the leader' : 'running'} and is connected to ${linkedBy.join(', ')}`;
     return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
-  // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
+  // Only connected nodes know a member's client address, so the observer may be unable to ask a node that
+  // runs.
   const rejecting = facts.responding.find(({ status }) =>
     status.rejectedPeers.some(({ peer }) => peer === id),
   );
@@ -121,7 +122,8 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
 }
 
 /**
- * Reports each member that joins or leaves, to show an operator why `quorate member add` or `remove` has not finished yet.
+ * Reports each member that joins or leaves, to show an operator why `quorate member add` or `remove` has not
+ * finished yet.
  */
 export function checkMembershipChanges({ report }: HealthCheckInput): readonly Finding[] {
   const members = currentMembers(report);
@@ -212,7 +214,8 @@ function checkFollowsLeader(facts: HealthCheckInput, { id, status }: RespondingN
   ) {
     return [];
   }
-  // A node that has lost its data rejoins under its name, while the membership still has its old identity as a voter.
+  // A node that has lost its data rejoins under its name, while the membership still has its old identity as
+  // a voter.
   const isUnlinked = seenByLeader.some((member) => member.id === id && !member.linked);
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
@@ -245,7 +248,10 @@ function checkReplicationLag(
   ];
 }
 
-/** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
+/**
+ * Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all
+ * are old.
+ */
 function checkStaleness(facts: HealthCheckInput, { id, status }: RespondingNode): readonly Finding[] {
   const { leader } = facts;
   const { phase, isCatchingUp, stalenessMs: ageMs } = status;

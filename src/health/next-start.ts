@@ -1,4 +1,6 @@
-/** Reports what would stop the next start of a node. The node finds that itself (server/node/next-start.ts). */
+/**
+ * Reports what would stop the next start of a node. The node finds that itself (server/node/next-start.ts).
+ */
 
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput } from './health-check-input.ts';

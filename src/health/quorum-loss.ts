@@ -1,11 +1,17 @@
-/** Says what to do about a missing majority. It calls data lost only if the nodes that should have it say so themselves. */
+/**
+ * Says what to do about a missing majority. It calls data lost only if the nodes that should have it say so
+ * themselves.
+ */
 
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
 import type { Finding } from './finding-causes.ts';
 import { type HealthCheckInput, isRejoinStalled } from './health-check-input.ts';
 import { currentMembers, statusesOf } from './report.ts';
 
-/** Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote again. */
+/**
+ * Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote
+ * again.
+ */
 export function votersWithoutData({ present, report, leader }: HealthCheckInput): readonly string[] {
   if (leader !== null) return [];
   const members = statusesOf(report.nodes).filter(({ clusterId }) => clusterId !== null);
@@ -21,7 +27,10 @@ function isEmpty({ clusterId, incarnation }: NodeStatus): boolean {
   return clusterId === null && incarnation !== '';
 }
 
-/** Returns the sentence and the command for a cluster that cannot have a majority again by itself; otherwise null. */
+/**
+ * Returns the sentence and the command for a cluster that cannot have a majority again by itself; otherwise
+ * null.
+ */
 export function describeQuorumLoss(facts: HealthCheckInput): Pick<Finding, 'what' | 'command'> | null {
   const { report, size, needed } = facts;
   const lost = votersWithoutData(facts);
@@ -64,7 +73,9 @@ function describeTotalLoss({ report }: HealthCheckInput): Pick<Finding, 'what' |
   return { what, command: 'quorate snapshot restore --help' };
 }
 
-/** Returns what to add about voters that do not respond, if the majority depends on them. They may still run. */
+/**
+ * Returns what to add about voters that do not respond, if the majority depends on them. They may still run.
+ */
 export function unreachableVotersHint(facts: HealthCheckInput): string {
   const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';

@@ -20,7 +20,10 @@ interface Counted extends Incidents {
 /** Returns the incidents of a kind, leaving out the counts below `minCount`. */
 type Select = (kind: IncidentKind, minCount?: number) => readonly Counted[];
 
-/** `present` has the findings about the present. A slow process or disk explains late messages, and is named instead. */
+/**
+ * `present` has the findings about the present. A slow process or disk explains late messages, and is named
+ * instead.
+ */
 export function checkRecentIncidents(
   facts: HealthCheckInput,
   present: readonly Finding[],

@@ -1,4 +1,7 @@
-/** Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a copy. */
+/**
+ * Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a
+ * copy.
+ */
 
 import { isConnectedTo } from '../admin/status.ts';
 import type { Finding, FindingCause } from './finding-causes.ts';

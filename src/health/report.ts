@@ -31,11 +31,13 @@ export const NO_RESPONSE = 'response timed out';
 export interface ClusterReport {
   readonly nodes: readonly NodeReport[];
   /**
-   * The node that has reported that it leads in `term`. `ClusterHealth.leader` also knows a leader that is out of
-   * reach.
+   * The node that has reported that it leads in `term`. `ClusterHealth.leader` also knows a leader that is
+   * out of reach.
    */
   readonly leader: string | null;
-  /** The highest term of any node. A leader of a lower term is ignored: it is isolated, and has been replaced. */
+  /**
+   * The highest term of any node. A leader of a lower term is ignored: it is isolated, and has been replaced.
+   */
   readonly term: number;
 }
 
@@ -51,8 +53,9 @@ export function statusesOf(nodes: readonly NodeReport[]): readonly NodeStatus[] 
 }
 
 /**
- * Returns the leader's status. If there is no leader, returns that of the node with the highest applied index, because
- * a node that is behind may still list a removed member, and an empty node lists only its setting `peers`.
+ * Returns the leader's status. If there is no leader, returns that of the node with the highest applied
+ * index, because a node that is behind may still list a removed member, and an empty node lists only its
+ * setting `peers`.
  */
 function newestStatus({ nodes, leader }: ClusterReport): NodeStatus | undefined {
   const up = statusesOf(nodes);
@@ -74,8 +77,8 @@ type Progress = Pick<NodeStatus, 'commitIndex' | 'appliedIndex' | 'revision' | '
 };
 
 /**
- * Returns a node's progress for display, as of the leader's response. Nodes respond at different times, so a follower
- * that responded later would otherwise appear to be ahead of its leader.
+ * Returns a node's progress for display, as of the leader's response. Nodes respond at different times, so a
+ * follower that responded later would otherwise appear to be ahead of its leader.
  */
 export function progressOf(report: ClusterReport, status: NodeStatus): Progress {
   const statuses = statusesOf(report.nodes).filter(({ clusterId }) => clusterId === status.clusterId);
@@ -123,7 +126,9 @@ export function votersLabel(report: ClusterReport): 'nodes' | 'voters' {
   return currentPlacement(report) === null && !hasReplicas ? 'nodes' : 'voters';
 }
 
-/** Returns the voters. A learner, a replica, or a member that is being removed, does not count for a majority. */
+/**
+ * Returns the voters. A learner, a replica, or a member that is being removed, does not count for a majority.
+ */
 export function currentVoters(report: ClusterReport): readonly NodeReport[] {
   const members = currentMembers(report);
   // No node has reported a membership, so treat every node as a voter.

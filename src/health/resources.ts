@@ -38,12 +38,14 @@ function checkEventLoopDelay(node: RespondingNode): readonly Finding[] {
 }
 
 /**
- * The number of scheduling delays that are included in the measured time of a disk sync. Three threads must each wait
- * for a CPU: the thread that calls sync, the kernel's I/O thread, and the node's event loop.
+ * The number of scheduling delays that are included in the measured time of a disk sync. Three threads must
+ * each wait for a CPU: the thread that calls sync, the kernel's I/O thread, and the node's event loop.
  */
 const SCHEDULING_DELAYS_PER_SYNC = 3;
 
-/** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
+/**
+ * Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples.
+ */
 function medianDiskSyncMs(node: RespondingNode): number {
   const syncs = node.status.recent.syncs;
   if (syncs === undefined || syncs.count < threshold('minSamples')) return 0;
@@ -129,7 +131,10 @@ function formatNodesWithDetail(
   return named.join(', ');
 }
 
-/** Finds nodes that are low on memory for keys. Keys are always kept in memory, so free disk space does not help. */
+/**
+ * Finds nodes that are low on memory for keys. Keys are always kept in memory, so free disk space does not
+ * help.
+ */
 export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
@@ -191,8 +196,8 @@ function checkCorruptFiles({ responding }: HealthCheckInput): readonly Finding[]
 }
 
 /**
- * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the reference,
- * because it may be wrong too.
+ * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the
+ * reference, because it may be wrong too.
  */
 export function checkClockSkew({ responding }: HealthCheckInput): readonly Finding[] {
   const offsets = responding.flatMap(({ id, status, requestTime }) => {

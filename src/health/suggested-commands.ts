@@ -1,6 +1,7 @@
 /**
- * Builds the remedies of findings. A status does not tell where a node's files are, or whether systemd, a container or
- * a shell runs it. So whatever starts, stops or destroys something is said in words, and a command needs no editing.
+ * Builds the remedies of findings. A status does not tell where a node's files are, or whether systemd, a
+ * container or a shell runs it. So whatever starts, stops or destroys something is said in words, and a
+ * command needs no editing.
  */
 import { shellQuote } from '../wire/bytes/printable.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
@@ -33,8 +34,8 @@ export function probeCommand(address: string): string | null {
 }
 
 /**
- * Returns a command that tests whether two nodes can connect. The one with the smaller ID dials (`shouldDial`), so a
- * test in the other direction could pass a firewall that separates them.
+ * Returns a command that tests whether two nodes can connect. The one with the smaller ID dials
+ * (`shouldDial`), so a test in the other direction could pass a firewall that separates them.
  */
 export function probePeerCommand(
   { responding }: HealthCheckInput,

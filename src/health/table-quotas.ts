@@ -24,8 +24,8 @@ const TABLES = [
 ] as const;
 
 /**
- * Returns the counts of sessions, leases and fenced prefixes from the most up-to-date node. They are replicated state,
- * so one node is enough.
+ * Returns the counts of sessions, leases and fenced prefixes from the most up-to-date node. They are
+ * replicated state, so one node is enough.
  */
 function tableUsageOf({ present }: HealthCheckInput): TableUsage | null {
   const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);

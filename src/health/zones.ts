@@ -24,17 +24,23 @@ export interface HealthyCount {
 export interface ZoneHealth {
   readonly zone: string;
   readonly nodes: readonly string[];
-  /** `down`: none of its nodes runs, as far as the statuses show. `isolated`: they run, but reach no other zone. */
+  /**
+   * `down`: none of its nodes runs, as far as the statuses show. `isolated`: they run, but reach no other
+   * zone.
+   */
   readonly state: 'up' | 'down' | 'isolated';
   readonly voters: HealthyCount;
   readonly replicas: HealthyCount;
-  /** The share of all voters that would be missing without this zone, counting those that are missing already. */
+  /**
+   * The share of all voters that would be missing without this zone, counting those that are missing already.
+   */
   readonly missingShare: VoterShare;
   /** What happens without this zone, as a clause. */
   readonly ifLost: string;
   /**
-   * How busy the nodes of the other zones would be with the present load of all nodes, where 1 is a whole core; null if
-   * that is unknown, or if none would be left. It is an upper bound, since every node applies all writes already.
+   * How busy the nodes of the other zones would be with the present load of all nodes, where 1 is a whole
+   * core; null if that is unknown, or if none would be left. It is an upper bound, since every node applies
+   * all writes already.
    */
   readonly utilizationIfLost: number | null;
 }
@@ -76,7 +82,10 @@ function describeZone(facts: HealthCheckInput, zone: string, members: readonly M
   };
 }
 
-/** Returns how many of these voters could decide together. Without a leader, they may be on two sides of a partition. */
+/**
+ * Returns how many of these voters could decide together. Without a leader, they may be on two sides of a
+ * partition.
+ */
 function countConnected(voters: readonly NodeReport[], leader: string | null): number {
   const statuses = statusesOf(voters);
   if (leader !== null || statuses.length === 0) return voters.length;

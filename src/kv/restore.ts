@@ -1,9 +1,10 @@
 /**
- * Builds a state machine from the rows of a snapshot (state-row.ts). The snapshot's history is replayed through the
- * normal write code, so versions, deleted keys and digests match the original state.
+ * Builds a state machine from the rows of a snapshot (state-row.ts). The snapshot's history is replayed
+ * through the normal write code, so versions, deleted keys and digests match the original state.
  *
- * A snapshot does not record when each revision was created (`RevisionTimes`). So a leader that started from a snapshot
- * does not know the age of its history, and may keep that history for up to one extra retention period.
+ * A snapshot does not record when each revision was created (`RevisionTimes`). So a leader that started from
+ * a snapshot does not know the age of its history, and may keep that history for up to one extra retention
+ * period.
  */
 import { invariant, unreachable } from '../base/assert.ts';
 import { IdMap } from '../base/id-map.ts';
@@ -23,8 +24,8 @@ export class StateRestorer {
   /** The revision of the last replayed change. */
   #revision: Revision = EMPTY_STORE_REVISION;
   /**
-   * Leases that no longer exist, but that old records in the snapshot refer to. They are recreated temporarily so that
-   * history can be replayed, and `finish` removes them again.
+   * Leases that no longer exist, but that old records in the snapshot refer to. They are recreated
+   * temporarily so that history can be replayed, and `finish` removes them again.
    */
   readonly #endedLeases = new IdMap<bigint, true>();
 
@@ -123,9 +124,9 @@ export class StateRestorer {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
     invariant(scalars !== null, 'snapshot metadata row is missing');
-    // Check that no history is missing: replaying the snapshot's changes must end at the snapshot's revision. A
-    // snapshot whose history is fully compacted has no changes and is exempt. This occurs after a restore from a
-    // backup.
+    // Check that no history is missing: replaying the snapshot's changes must end at the snapshot's revision.
+    // A snapshot whose history is fully compacted has no changes and is exempt. This occurs after a restore
+    // from a backup.
     const hasNoHistory =
       this.#revision === EMPTY_STORE_REVISION && scalars.compactRevision >= scalars.revision;
     invariant(

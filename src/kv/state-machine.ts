@@ -43,20 +43,21 @@ import { keyToLatin1 } from './tables/key-text.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 
 /**
- * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
- * `sessionExpire` do nothing.
+ * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire`
+ * and `sessionExpire` do nothing.
  */
 const NO_TERM = 0;
 /**
- * `cleanUp(maxEvents)` frees up to `maxEvents` history events, and examines up to `maxEvents * DEFRAG_COST_PER_EVENT`
- * values for defragmentation. With this ratio, both jobs take about equally long.
+ * `cleanUp(maxEvents)` frees up to `maxEvents` history events, and examines up to
+ * `maxEvents * DEFRAG_COST_PER_EVENT` values for defragmentation. With this ratio, both jobs take about
+ * equally long.
  */
 const DEFRAG_COST_PER_EVENT = 10;
 
 /**
- * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the same
- * limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the encoded
- * access changes with which the cluster was bootstrapped.
+ * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the
+ * same limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the
+ * encoded access changes with which the cluster was bootstrapped.
  */
 export function createStateMachine(
   stateLimits: StateLimits = STATE_LIMITS,
@@ -77,8 +78,8 @@ export function createStateMachine(
 
 /**
  * The replicated state machine: it applies log entries and returns responses. It is deterministic: it uses no
- * randomness and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same entries
- * produce the same responses and digests on every node.
+ * randomness and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same
+ * entries produce the same responses and digests on every node.
  */
 export class StateMachine {
   /** The ordered log of key changes from which watches are served. */
@@ -99,7 +100,10 @@ export class StateMachine {
     return this.#state.revision;
   }
 
-  /** The replicated clock, in milliseconds: the highest timestamp that a leader wrote into any applied log entry. */
+  /**
+   * The replicated clock, in milliseconds: the highest timestamp that a leader wrote into any applied log
+   * entry.
+   */
   get clusterTimeMs(): number {
     return this.#state.clusterTimeMs;
   }
@@ -138,8 +142,9 @@ export class StateMachine {
   }
 
   /**
-   * Applies the requests of one entry in order and returns their responses. `index` must be `appliedIndex + 1`. `term`
-   * is the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do nothing.
+   * Applies the requests of one entry in order and returns their responses. `index` must be
+   * `appliedIndex + 1`. `term` is the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do
+   * nothing.
    */
   apply(
     index: number,
@@ -153,11 +158,12 @@ export class StateMachine {
   }
 
   /**
-   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only the
-   * responses so far. Call `advance` to continue the entry and to append the remaining responses to that array.
+   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only
+   * the responses so far. Call `advance` to continue the entry and to append the remaining responses to that
+   * array.
    *
-   * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for the
-   * response. If no client waits, the values in the response may be replaced by zeros of the same length.
+   * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for
+   * the response. If no client waits, the values in the response may be replaced by zeros of the same length.
    */
   begin(
     index: number,
@@ -202,7 +208,9 @@ export class StateMachine {
     return this.#state.unfinished.tally;
   }
 
-  /** The puts that this state machine has executed, including those of transactions that failed afterwards. */
+  /**
+   * The puts that this state machine has executed, including those of transactions that failed afterwards.
+   */
   get putCount(): number {
     return this.#state.putCount;
   }
@@ -214,26 +222,34 @@ export class StateMachine {
     return records.bytes + records.size * ROW_BYTES + history.events.bytesFrom(oldest);
   }
 
-  /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
+  /**
+   * The bytes that were ever added to the history of this state machine, including those that are compacted.
+   */
   get addedHistoryBytes(): number {
     return this.#state.tables.history.events.appendedBytes;
   }
 
   /**
-   * Estimates the work of an operation that its encoded size does not show, in keys and at most `max`: the keys of
-   * ranges and revoked leases, the jobs of a take, and one key per KiB of stored data that it reads. For a transaction,
-   * counts the more expensive branch. Unlike most reads, this method leaves a partly executed log entry unfinished.
+   * Estimates the work of an operation that its encoded size does not show, in keys and at most `max`: the
+   * keys of ranges and revoked leases, the jobs of a take, and one key per KiB of stored data that it reads.
+   * For a transaction, counts the more expensive branch. Unlike most reads, this method leaves a partly
+   * executed log entry unfinished.
    */
   estimateKeyCount(operation: Operation, max: number): number {
     return estimateKeyCount(this.#state, operation, max);
   }
 
-  /** Estimates the work of resending the response that a session has stored, in the same unit; 0 if there is none. */
+  /**
+   * Estimates the work of resending the response that a session has stored, in the same unit; 0 if there is
+   * none.
+   */
   estimateReplayKeyCount(session: bigint, sequence: number): number {
     return estimateReplayKeyCount(this.#state, session, sequence);
   }
 
-  /** Starts or stops counting what workers add to a full store (queues/drain-reserve.ts). Affects no response. */
+  /**
+   * Starts or stops counting what workers add to a full store (queues/drain-reserve.ts). Affects no response.
+   */
   setSpace(space: 'full' | 'available'): void {
     const { leases, records } = this.#state.tables;
     if (space === 'available') this.#state.drainReserve = null;
@@ -241,14 +257,18 @@ export class StateMachine {
   }
 
   /**
-   * Returns the take as it may enter the log of a full store: with truncated texts, and with `maxJobs` 0 if the
-   * principal has used up its share of the reserve. In that case, returns null for the first take of a new worker.
+   * Returns the take as it may enter the log of a full store: with truncated texts, and with `maxJobs` 0 if
+   * the principal has used up its share of the reserve. In that case, returns null for the first take of a
+   * new worker.
    */
   restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
     return restrictQueueTake(this.#state, take, principal);
   }
 
-  /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
+  /**
+   * How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client
+   * identities.
+   */
   get tableOccupancies(): TableOccupancies {
     const { sessions, leases, fences } = this.#state.tables;
     return {
@@ -263,20 +283,26 @@ export class StateMachine {
     return this.#state.tables.leases.size;
   }
 
-  /** Whether the key exists. During a partly executed entry, which it does not finish, the result is provisional. */
+  /**
+   * Whether the key exists. During a partly executed entry, which it does not finish, the result is
+   * provisional.
+   */
   hasKey(key: Uint8Array): boolean {
     return this.#state.tables.records.find(keyToLatin1(key)) !== undefined;
   }
 
   /**
-   * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike most
-   * reads, this does not first finish a partly executed entry.
+   * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike
+   * most reads, this does not first finish a partly executed entry.
    */
   leaseOwner(id: bigint): Principal | null {
     return this.#state.tables.leases.find(id)?.owner.principal ?? null;
   }
 
-  /** Returns the TTL and the deadline of a lease or session, or null. Like `leaseOwner`, it finishes no entry first. */
+  /**
+   * Returns the TTL and the deadline of a lease or session, or null. Like `leaseOwner`, it finishes no entry
+   * first.
+   */
   lifetimeOf(
     table: 'leases' | 'sessions',
     id: bigint,
@@ -285,8 +311,8 @@ export class StateMachine {
   }
 
   /**
-   * A cluster time before which no key, lease or session is due; Infinity if there is none. After a renewal it may be
-   * too early, until `leasesDue` and `sessionsDue` are called.
+   * A cluster time before which no key, lease or session is due; Infinity if there is none. After a renewal
+   * it may be too early, until `leasesDue` and `sessionsDue` are called.
    */
   get earliestDeadlineMs(): number {
     const { leases, sessions } = this.#state.tables;
@@ -299,11 +325,12 @@ export class StateMachine {
   }
 
   /**
-   * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
-   * timestamp. The leader proposes a `leaseExpire` for them, and calls this again once that operation is applied.
+   * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied
+   * entry's timestamp. The leader proposes a `leaseExpire` for them, and calls this again once that operation
+   * is applied.
    *
-   * The returned leases and their keys together number at most `max`, so that the expiry is quick to apply. The first
-   * due lease is always returned, even if it has too many keys.
+   * The returned leases and their keys together number at most `max`, so that the expiry is quick to apply.
+   * The first due lease is always returned, even if it has too many keys.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[] {
     this.#state.unfinished.finish();
@@ -311,9 +338,9 @@ export class StateMachine {
   }
 
   /**
-   * Returns at most `max` sessions whose deadline has passed at `clusterTimeMs`, which may be later than the last
-   * applied entry's timestamp. The leader proposes a `sessionExpire` for them, and calls this again once that operation
-   * is applied.
+   * Returns at most `max` sessions whose deadline has passed at `clusterTimeMs`, which may be later than the
+   * last applied entry's timestamp. The leader proposes a `sessionExpire` for them, and calls this again once
+   * that operation is applied.
    */
   sessionsDue(clusterTimeMs: number, max: number): bigint[] {
     this.#state.unfinished.finish();
@@ -329,11 +356,11 @@ export class StateMachine {
   }
 
   /**
-   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in short
-   * steps. No log entry may be applied until the generator has finished.
+   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in
+   * short steps. No log entry may be applied until the generator has finished.
    *
-   * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than the last
-   * entry. Of a lease, the result has only what `sender` may know.
+   * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than
+   * the last entry. Of a lease, the result has only what `sender` may know.
    */
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
   queryInSteps(
@@ -378,7 +405,10 @@ export class StateMachine {
     return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }
 
-  /** A summary of the stored history. The leader passes it to `autoCompactionRevision` to decide what to compact. */
+  /**
+   * A summary of the stored history. The leader passes it to `autoCompactionRevision` to decide what to
+   * compact.
+   */
   get history(): HistoryInfo {
     this.#state.unfinished.finish();
     const { tables, revision, clusterTimeMs, times } = this.#state;
@@ -393,12 +423,17 @@ export class StateMachine {
     };
   }
 
-  /** Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are provisional. */
+  /**
+   * Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are
+   * provisional.
+   */
   queueDepths(clusterTimeMs: number): QueueDepths {
     return queueDepths(this.#state.tables.records, this.#state.meter, clusterTimeMs);
   }
 
-  /** Returns when a revision was created; null if this node does not know. The result is not replicated state. */
+  /**
+   * Returns when a revision was created; null if this node does not know. The result is not replicated state.
+   */
   periodOf(revision: number): RevisionPeriod | null {
     return revision > this.#state.revision ? null : this.#state.times.periodOf(revision);
   }
@@ -417,8 +452,8 @@ export class StateMachine {
   /**
    * Reclaims memory, without affecting any response or digest. Call this method when the node is idle.
    *
-   * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, fewer if keys are long,
-   *   and returns how many were freed. Events at position `before` or later are kept.
+   * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, fewer if
+   *   keys are long, and returns how many were freed. Events at position `before` or later are kept.
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    * - Returns some disk space of freed values to the file system.
    */
@@ -430,7 +465,10 @@ export class StateMachine {
     return history.freeCompactedEvents(Math.min(maxEvents, before - history.events.front));
   }
 
-  /** Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from each. */
+  /**
+   * Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from
+   * each.
+   */
   get values(): ValueStorageStats {
     return this.#state.values.status;
   }
@@ -441,8 +479,8 @@ export class StateMachine {
   }
 
   /**
-   * Returns the hash of the replicated state as 32 lower-case hex digits. Barring hash collisions, two nodes have equal
-   * digests if and only if their states are equal.
+   * Returns the hash of the replicated state as 32 lower-case hex digits. Barring hash collisions, two nodes
+   * have equal digests if and only if their states are equal.
    */
   digest(): string {
     this.#state.unfinished.finish();
@@ -450,9 +488,10 @@ export class StateMachine {
   }
 
   /**
-   * Announces that the log will be replayed through `index`. The keys are then sorted once, as part of that entry or of
-   * an earlier one that reads a range. If `index` is applied already, the sort begins now, and `advance` continues it.
-   * Without this call, a state from a snapshot is sorted by its first read of a range.
+   * Announces that the log will be replayed through `index`. The keys are then sorted once, as part of that
+   * entry or of an earlier one that reads a range. If `index` is applied already, the sort begins now, and
+   * `advance` continues it. Without this call, a state from a snapshot is sorted by its first read of a
+   * range.
    */
   sortKeysAt(index: number): void {
     const { order } = this.#state.tables.records;
@@ -463,8 +502,8 @@ export class StateMachine {
   }
 
   /**
-   * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry first. Only one
-   * view may be open at a time.
+   * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry
+   * first. Only one view may be open at a time.
    */
   capture(order: RecordOrder = 'by key'): StateCapture {
     this.#state.unfinished.finish();
@@ -472,8 +511,8 @@ export class StateMachine {
   }
 
   /**
-   * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for a restore
-   * to a revision. Never call it in a running node.
+   * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for
+   * a restore to a revision. Never call it in a running node.
    */
   stopAtRevision(revision: Revision): void {
     this.#state.stopAtRevision(revision);
@@ -485,8 +524,8 @@ export class StateMachine {
   }
 
   /**
-   * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
-   * running node.
+   * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call
+   * it in a running node.
    */
   beginNewCluster(beginning: NewClusterIdentity): ExpiredCounts {
     this.#state.unfinished.finish();

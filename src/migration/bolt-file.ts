@@ -1,6 +1,6 @@
 /**
- * Reads a file of bbolt, in which etcd keeps its data: a B+ tree of pages, whose leaves may hold further trees, called
- * buckets. Numbers are little-endian.
+ * Reads a file of bbolt, in which etcd keeps its data: a B+ tree of pages, whose leaves may hold further
+ * trees, called buckets. Numbers are little-endian.
  *
  *   page            8 id, 2 flags, 2 count, 4 number of further pages; then `count` elements of 16 bytes
  *   branch element  4 distance to the key, 4 key length, 8 page of the child
@@ -79,12 +79,17 @@ export class BoltFile {
     if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('checksum mismatch');
   }
 
-  /** Whether another process has written to the file since it was opened. What was read may then be inconsistent. */
+  /**
+   * Whether another process has written to the file since it was opened. What was read may then be
+   * inconsistent.
+   */
   get hasChanged(): boolean {
     return !this.#readMeta().equals(this.#meta);
   }
 
-  /** Yields the entries of a bucket from the last key to the first. Yields nothing if there is no such bucket. */
+  /**
+   * Yields the entries of a bucket from the last key to the first. Yields nothing if there is no such bucket.
+   */
   *entriesBackwards(bucket: string): Generator<BoltEntry> {
     const [, header] =
       [...this.#walkBucket(this.#meta.subarray(META.root))].find(([key]) => key.toString() === bucket) ?? [];

@@ -50,7 +50,10 @@ export class EtcdClient implements Disposable {
     return await this.retry(async () => await firstOf(this.stream(method, request)));
   }
 
-  /** Repeats `attempt` while it fails for a reason that may pass. Other errors of etcd are thrown as `EtcdError`. */
+  /**
+   * Repeats `attempt` while it fails for a reason that may pass. Other errors of etcd are thrown as
+   * `EtcdError`.
+   */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
     const giveUpAt = performance.now() + this.retryTimeoutMs;
     for (let count = 1; ; count += 1) {

@@ -79,8 +79,8 @@ export class EtcdReader {
   }
 
   /**
-   * Yields all records without their values, in pages. etcd 3.7 also leaves out their leases. With `LATEST_REVISION`, each page
-   * may have another revision.
+   * Yields all records without their values, in pages. etcd 3.7 also leaves out their leases. With
+   * `LATEST_REVISION`, each page may have another revision.
    */
   async *list(revision: Revision): AsyncGenerator<readonly KvRecord[]> {
     for (let key: Bytes | null = ZERO; key !== null; ) {
@@ -97,7 +97,10 @@ export class EtcdReader {
     }
   }
 
-  /** Yields, in pages, the records of those `keys` that exist, and perhaps others between them. `keys` are sorted. */
+  /**
+   * Yields, in pages, the records of those `keys` that exist, and perhaps others between them. `keys` are
+   * sorted.
+   */
   async *fetch(keys: readonly Bytes[], revision: Revision): AsyncGenerator<readonly KvRecord[]> {
     for (let at = 0; at < keys.length; ) {
       const limit = this.#valuePageCount;
@@ -128,8 +131,9 @@ export class EtcdReader {
   }
 
   /**
-   * Passes the changes after the revision `after` to `apply`, in order, at least up to `until`. Returns the revision of
-   * the last one, or null if some are no longer known. After a broken connection, changes may be passed again.
+   * Passes the changes after the revision `after` to `apply`, in order, at least up to `until`. Returns the
+   * revision of the last one, or null if some are no longer known. After a broken connection, changes may be
+   * passed again.
    */
   async readChanges(
     after: Revision,

@@ -32,8 +32,8 @@ export interface MergedRules extends AccessUpdate {
 }
 
 /**
- * Returns the changes that add etcd's users and roles to the rules. A user or role that the cluster has stays as it is.
- * Throws if the cluster would not accept the result, as when it would lock out its administrator.
+ * Returns the changes that add etcd's users and roles to the rules. A user or role that the cluster has stays
+ * as it is. Throws if the cluster would not accept the result, as when it would lock out its administrator.
  */
 export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): MergedRules {
   const notices: string[] = [];
@@ -77,7 +77,10 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
   }
 }
 
-/** A role of etcd can have several permissions for the same keys, and all count. Here a grant replaces the earlier one. */
+/**
+ * A role of etcd can have several permissions for the same keys, and all count. Here a grant replaces the
+ * earlier one.
+ */
 function combine(grant: KeyGrant, earlier: KeyGrant | undefined): KeyGrant {
   return earlier === undefined || earlier.permission === grant.permission
     ? grant

@@ -7,8 +7,9 @@
  *
  * The rehearsal runs the steps of the end while the writers still work, so that a failure costs no downtime.
  *
- * The copy reads each page at the newest revision, so that no compaction can disturb it. The changes since its beginning
- * then make it consistent. If those were compacted, the keys are listed again, and only the differences are copied.
+ * The copy reads each page at the newest revision, so that no compaction can disturb it. The changes since
+ * its beginning then make it consistent. If those were compacted, the keys are listed again, and only the
+ * differences are copied.
  */
 import { systemClock } from '../base/system-clock.ts';
 import { sleep } from '../base/wait.ts';
@@ -151,7 +152,9 @@ export class ClusterImport {
     this.#revision = revision;
   }
 
-  /** A listed record may lack its lease. Only a put changes the lease of a key, so its revision tells enough. */
+  /**
+   * A listed record may lack its lease. Only a put changes the lease of a key, so its revision tells enough.
+   */
   #has({ key, modRevision, lease }: KvRecord): boolean {
     const sent = this.#job.writer.records.get(keyToLatin1(key));
     return sent?.modRevision === modRevision && (lease === NO_LEASE || sent.lease === lease);
@@ -200,7 +203,9 @@ export class ClusterImport {
     }
   }
 
-  /** The changes may be older than what the copy has read. The later ones follow, so the result is the same. */
+  /**
+   * The changes may be older than what the copy has read. The later ones follow, so the result is the same.
+   */
   async #apply(changes: readonly KeyChange[]): Promise<void> {
     const { writer } = this.#job;
     const endedLeases = new Set<bigint>();
@@ -216,7 +221,9 @@ export class ClusterImport {
     if (written !== null) this.#lastWrite = { atMs: performance.now(), key: written };
   }
 
-  /** Lists etcd's keys anew, and copies again unless the import has exactly these, each at the same revision. */
+  /**
+   * Lists etcd's keys anew, and copies again unless the import has exactly these, each at the same revision.
+   */
   async #compare(): Promise<'equal' | 'repaired' | 'compacted'> {
     const { writer, reporter } = this.#job;
     let count = 0;

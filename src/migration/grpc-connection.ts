@@ -18,7 +18,10 @@ export interface TlsFiles {
 /** A method of the package `etcdserverpb`, such as `KV/Range`, and the types of its request and response. */
 export type EtcdMethod<Q, R> = readonly [name: string, request: MessageType<Q>, response: MessageType<R>];
 
-/** An endpoint has this long to begin a response, to send the next message of a stream, and to respond to a ping. */
+/**
+ * An endpoint has this long to begin a response, to send the next message of a stream, and to respond to a
+ * ping.
+ */
 const SILENCE_MS = 10_000;
 /** The time for a response that has begun. A page of large values takes long on a slow link. */
 const TRANSFER_MS = 600_000;
@@ -49,7 +52,10 @@ export class GrpcConnection {
     signal.addEventListener('abort', this.#onAbort);
   }
 
-  /** Sends one request and yields the responses. Only the time in which it waits for the server counts as silence. */
+  /**
+   * Sends one request and yields the responses. Only the time in which it waits for the server counts as
+   * silence.
+   */
   async *exchange<Q, R>(
     method: EtcdMethod<Q, R>,
     request: PartialMessage<Q>,
@@ -118,8 +124,8 @@ function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client 
   const secure = credentials.createFromSecureContext(createSecureContext({ ca, cert, key }), {
     checkServerIdentity: (_serverName, certificate) => checkServerIdentity(host, certificate),
   });
-  // The library would send an IP address as the server name, which RFC 6066 forbids and Node.js 26 rejects. The
-  // certificate is still checked against the address.
+  // The library would send an IP address as the server name, which RFC 6066 forbids and Node.js 26 rejects.
+  // The certificate is still checked against the address.
   const serverName = isIP(host) === 0 ? host : 'unnamed.invalid';
   return new Client(`dns:${hostname}:${port || 443}`, secure, {
     ...OPTIONS,
@@ -127,7 +133,10 @@ function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client 
   });
 }
 
-/** Converts a status of gRPC. The library reports a reset stream as INTERNAL, which counts as a failed endpoint here. */
+/**
+ * Converts a status of gRPC. The library reports a reset stream as INTERNAL, which counts as a failed
+ * endpoint here.
+ */
 function toEtcdError(error: unknown): unknown {
   if (!isError(error) || !('code' in error) || !('details' in error)) return error;
   const code = Object.values(GRPC).find((each) => each === error.code);

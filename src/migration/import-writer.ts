@@ -1,6 +1,6 @@
 /**
- * Sends the operations of one import (ops/imports.ts), one at a time. It remembers the revision and the hash of each
- * record that it has sent, which takes about 200 bytes plus the key, and no values.
+ * Sends the operations of one import (ops/imports.ts), one at a time. It remembers the revision and the hash
+ * of each record that it has sent, which takes about 200 bytes plus the key, and no values.
  */
 import { encodeChanges } from '../kv/access/change-codec.ts';
 import type { AccessChange, ChangeRejection } from '../kv/access/changes.ts';
@@ -139,8 +139,8 @@ export class ImportWriter {
   }
 
   /**
-   * Throws what `finish` would throw, and leaves the import running. The cluster checks the revision of the rules after
-   * the sizes, the permissions and the records, so this sends one that the rules never have.
+   * Throws what `finish` would throw, and leaves the import running. The cluster checks the revision of the
+   * rules after the sizes, the permissions and the records, so this sends one that the rules never have.
    */
   async dryRunFinish(revision: Revision, { changes }: AccessUpdate): Promise<void> {
     try {
@@ -150,7 +150,10 @@ export class ImportWriter {
     }
   }
 
-  /** Has the cluster compare its records and leases with those that were sent, and serve them if they are equal. */
+  /**
+   * Has the cluster compare its records and leases with those that were sent, and serve them if they are
+   * equal.
+   */
   async finish(revision: Revision, access: AccessUpdate): Promise<void> {
     await this.flush();
     await this.#send({

@@ -23,7 +23,10 @@ const SNAPSHOT = ['Maintenance/Snapshot', EmptyMessage, SnapshotResponse] as con
 /** What tells whether the rules have changed. */
 interface RulesVersion {
   readonly text: string;
-  /** False for etcd 3.4, which has no revision of its rules. Then `text` has only the names of users and roles. */
+  /**
+   * False for etcd 3.4, which has no revision of its rules. Then `text` has only the names of users and
+   * roles.
+   */
   readonly isComplete: boolean;
 }
 
@@ -39,7 +42,10 @@ export class LiveEtcdRules {
     this.#reporter = reporter;
   }
 
-  /** Returns the present rules. Fetches a snapshot unless etcd has no rules, or shows that they have not changed. */
+  /**
+   * Returns the present rules. Fetches a snapshot unless etcd has no rules, or shows that they have not
+   * changed.
+   */
   async read(): Promise<EtcdRules> {
     const version = await this.#version();
     if (version === NO_RULES_VERSION) {

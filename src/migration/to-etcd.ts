@@ -1,9 +1,10 @@
 /**
- * Copies the keys and leases of a cluster into an empty etcd, through the API of etcd on both sides. etcd gives each key
- * new revisions. Its own revision must be above the cluster's before the copy, so that none of them is lower than before.
+ * Copies the keys and leases of a cluster into an empty etcd, through the API of etcd on both sides. etcd
+ * gives each key new revisions. Its own revision must be above the cluster's before the copy, so that none of
+ * them is lower than before.
  *
- * etcd has no per-key TTL. An expiring key is attached to a lease with its remaining TTL instead, which it shares
- * with keys of a similar time.
+ * etcd has no per-key TTL. An expiring key is attached to a lease with its remaining TTL instead, which it
+ * shares with keys of a similar time.
  */
 
 import { withOutcome } from '../admin/failures.ts';
@@ -28,12 +29,17 @@ const RENEW = ['Lease/LeaseKeepAlive', lease.LeaseKeepAliveRequest, lease.LeaseK
 
 /** Within etcd's default limits for a request. */
 const MAX_TXN = { puts: 128, bytes: 1024 * 1024 } as const;
-/** What the advised `--bump-revision` leaves for the writes until the export: eleven days with 1,000 a second. */
+/**
+ * What the advised `--bump-revision` leaves for the writes until the export: eleven days with 1,000 a second.
+ */
 const REVISION_MARGIN = 1e9;
 /** A shorter lease could expire between two renewals during the copy. */
 const MIN_LEASE_SECONDS = 5;
 
-/** Returns the remaining milliseconds of all keys that expire, by their Latin-1 text. etcd's API does not show them. */
+/**
+ * Returns the remaining milliseconds of all keys that expire, by their Latin-1 text. etcd's API does not show
+ * them.
+ */
 export type ListExpiringKeys = (revision: Revision) => Promise<ReadonlyMap<string, number>>;
 
 export class EtcdExport {
@@ -212,8 +218,8 @@ export class EtcdExport {
 }
 
 /**
- * Rounds a remaining time up to seconds with two significant digits, so that a million keys need only some hundred
- * leases.
+ * Rounds a remaining time up to seconds with two significant digits, so that a million keys need only some
+ * hundred leases.
  */
 function leaseSecondsFor(remainingMs: number): number {
   const seconds = Math.max(MIN_LEASE_SECONDS, Math.ceil(remainingMs / 1_000));
@@ -234,7 +240,10 @@ async function* readAll(reader: EtcdReader, revision: Revision): AsyncGenerator<
   }
 }
 
-/** Whether the key waits in a lock or election of etcd. Their order is that of the create revisions, and must stay. */
+/**
+ * Whether the key waits in a lock or election of etcd. Their order is that of the create revisions, and must
+ * stay.
+ */
 function isWaiter({ key, lease: id }: KvRecord): boolean {
   return id !== NO_LEASE && keyToLatin1(key).endsWith(id.toString(16));
 }

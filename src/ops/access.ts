@@ -2,8 +2,8 @@
 import { defineOp } from './spec.ts';
 
 /**
- * Applies a list of changes (kv/access/change-codec.ts), all or none. Unless `ifRevision` is 0, it must be the present
- * revision of the access state. The operation creates no revision of the store.
+ * Applies a list of changes (kv/access/change-codec.ts), all or none. Unless `ifRevision` is 0, it must be
+ * the present revision of the access state. The operation creates no revision of the store.
  */
 export const accessChange = defineOp({
   tag: 17,
@@ -17,8 +17,8 @@ export const accessChange = defineOp({
 export const MAX_RENEWED_LOGINS = 64;
 
 /**
- * Gives login tokens of one user a later expiry, in milliseconds since 1970. The state keeps it for `ttlMs` of cluster
- * time. Nodes send this operation, and it creates no revision of the store.
+ * Gives login tokens of one user a later expiry, in milliseconds since 1970. The state keeps it for `ttlMs`
+ * of cluster time. Nodes send this operation, and it creates no revision of the store.
  */
 export const loginRenew = defineOp({
   tag: 28,

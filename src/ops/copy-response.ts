@@ -3,10 +3,12 @@ import type { Bytes } from './records.ts';
 import { isBytes, isRecord } from './response-size.ts';
 
 /**
- * Copies a response so that a session can store it. The keys and values in the original response are slices of large
- * shared buffers. Storing those slices would retain a thousand times more memory than the response needs.
+ * Copies a response so that a session can store it. The keys and values in the original response are slices
+ * of large shared buffers. Storing those slices would retain a thousand times more memory than the response
+ * needs.
  *
- * All bytes go into one buffer, because they are freed together. For many small records that is four times as fast.
+ * All bytes go into one buffer, because they are freed together. For many small records that is four times as
+ * fast.
  */
 export function copyResponse(response: OperationResponse): OperationResponse {
   const length = totalLength(response);

@@ -7,7 +7,10 @@ export const remove = defineWrite({
   priority: 'normal',
   request: {
     target: 'target',
-    /** Allowed only if `target` is a single key. A range delete with conditions is rejected before it enters the log. */
+    /**
+     * Allowed only if `target` is a single key. A range delete with conditions is rejected before it enters
+     * the log.
+     */
     conditions: 'conditions',
     returnPrevious: 'returnPrevious',
   },

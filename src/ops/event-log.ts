@@ -1,4 +1,7 @@
-/** The operation that writes to the event log: the cluster's records of backups, drills and failovers (kv/event-log). */
+/**
+ * The operation that writes to the event log: the cluster's records of backups, drills and failovers
+ * (kv/event-log).
+ */
 import { defineOp } from './spec.ts';
 
 /** The field `kind` of the operation is a position in this list. */
@@ -10,9 +13,9 @@ export const MAX_EVENT_LOG_DETAILS_BYTES = 4_096;
 const MAX_DATE_MS = 8.64e15;
 
 /**
- * Stores a record, or replaces the one of the same kind and time. `atMs` is in milliseconds since 1970, and `details`
- * is a JSON object. Nothing is stored if a record of that kind is less than `minGapMs` away from `atMs`. The operation
- * creates no revision of the store.
+ * Stores a record, or replaces the one of the same kind and time. `atMs` is in milliseconds since 1970, and
+ * `details` is a JSON object. Nothing is stored if a record of that kind is less than `minGapMs` away from
+ * `atMs`. The operation creates no revision of the store.
  */
 export const eventLogWrite = defineOp({
   tag: 18,

@@ -1,6 +1,7 @@
 /**
- * Keys that expire. A put or increment with `ttlMs` gives its record a deadline in cluster time. Like a lease, the
- * record outlives its deadline until the leader commits a `keyExpire`. Until then it can be read and written as usual.
+ * Keys that expire. A put or increment with `ttlMs` gives its record a deadline in cluster time. Like a
+ * lease, the record outlives its deadline until the leader commits a `keyExpire`. Until then it can be read
+ * and written as usual.
  */
 import type { KvRecord } from './records.ts';
 import { defineOp } from './spec.ts';
@@ -9,10 +10,11 @@ import { defineOp } from './spec.ts';
 export const MAX_TTL_MS: number = 2 ** 40;
 
 /**
- * Deletes records whose deadline has passed, in one revision and without regard to fences. If more than `limit` are
- * due, it takes those with the earliest deadlines, and among equal deadlines the smallest keys. The request names no
- * key, so it cannot delete a key that was put again after the leader proposed it. Delayed jobs begin to wait for a worker
- * in the same revision. An expensive key counts as several (`expiryWeight` in queues.ts).
+ * Deletes records whose deadline has passed, in one revision and without regard to fences. If more than
+ * `limit` are due, it takes those with the earliest deadlines, and among equal deadlines the smallest keys.
+ * The request names no key, so it cannot delete a key that was put again after the leader proposed it.
+ * Delayed jobs begin to wait for a worker in the same revision. An expensive key counts as several
+ * (`expiryWeight` in queues.ts).
  */
 export const keyExpire = defineOp({
   tag: 23,
@@ -25,7 +27,8 @@ export const keyExpire = defineOp({
 });
 
 /**
- * Returns the record as a client gets it at the cluster time `nowMs`: with the time that it has left, if it expires.
+ * Returns the record as a client gets it at the cluster time `nowMs`: with the time that it has left, if it
+ * expires.
  */
 export function withRemainingMs(record: KvRecord, nowMs: number): KvRecord {
   const { key, value, createRevision, modRevision, version, lease, deadlineMs } = record;

@@ -4,19 +4,23 @@
  *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision after the source's
  *                                └► importAbort      the cluster is empty again
  *
- * In between, the cluster rejects reads, watches, and writes of keys and leases. The importer draws a random `id`. It
- * needs no session: it may send each operation again until it has a response, and a late copy changes nothing.
+ * In between, the cluster rejects reads, watches, and writes of keys and leases. The importer draws a random
+ * `id`. It needs no session: it may send each operation again until it has a response, and a late copy
+ * changes nothing.
  */
 import { NO_LEASE } from './records.ts';
 import { defineOp } from './spec.ts';
 
 /**
- * The highest revision or version of an import. Both grow with later writes, and must stay below 2^53. A restore must
- * also be able to raise the revision (kv/state/new-cluster.ts).
+ * The highest revision or version of an import. Both grow with later writes, and must stay below 2^53. A
+ * restore must also be able to raise the revision (kv/state/new-cluster.ts).
  */
 const MAX_IMPORTED_NUMBER = 4e15;
 
-/** Begins an import. If another one is running, its data is discarded, and its further operations are rejected. */
+/**
+ * Begins an import. If another one is running, its data is discarded, and its further operations are
+ * rejected.
+ */
 export const importBegin = defineOp({
   tag: 19,
   since: 3,
@@ -28,8 +32,9 @@ export const importBegin = defineOp({
 });
 
 /**
- * Applies the four lists in their order, and creates no revision. `number` counts the batches of the import from 1. A
- * record replaces the one with its key, and its lease must exist. A lease of `endedLeases` stays while it has keys.
+ * Applies the four lists in their order, and creates no revision. `number` counts the batches of the import
+ * from 1. A record replaces the one with its key, and its lease must exist. A lease of `endedLeases` stays
+ * while it has keys.
  */
 export const importBatch = defineOp({
   tag: 20,
@@ -61,9 +66,10 @@ export const importBatch = defineOp({
 });
 
 /**
- * Finishes the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
- * takes the revision after `revision`, and its history begins there. Every lease gets its full TTL.
- * `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes effect together with the rest.
+ * Finishes the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in
+ * hexadecimal. The store takes the revision after `revision`, and its history begins there. Every lease gets
+ * its full TTL. `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes
+ * effect together with the rest.
  */
 export const importFinish = defineOp({
   tag: 21,

@@ -2,8 +2,8 @@ import { checkQueueKeyLifetime } from './queue-records.ts';
 import { defineWrite } from './spec.ts';
 
 /**
- * Adds to a counter. A missing key counts as 0 and is created, even if `by` is 0. Only then does `ttlMs` apply: an
- * existing key keeps its lease or deadline.
+ * Adds to a counter. A missing key counts as 0 and is created, even if `by` is 0. Only then does `ttlMs`
+ * apply: an existing key keeps its lease or deadline.
  */
 export const increment = defineWrite({
   tag: 3,

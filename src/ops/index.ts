@@ -82,8 +82,8 @@ export type ResponseOf<N extends OpName> = ResponsesByName[N];
 
 export type Operation = OperationOf<OpName>;
 /**
- * The response to an applied operation. `revision` is the revision of the change, or the current one if nothing
- * changed.
+ * The response to an applied operation. `revision` is the revision of the change, or the current one if
+ * nothing changed.
  */
 export type OperationResponse = ResponseOf<OpName> | FailureResponse;
 
@@ -125,7 +125,10 @@ export type HandlerResult<N extends OpName> =
   | FailureResponse
   | Generator<unknown, ResponseOf<N> | FailureResponse>;
 
-/** A table with a function for each of the operations `Names`. A missing or wrongly typed row does not compile. */
+/**
+ * A table with a function for each of the operations `Names`. A missing or wrongly typed row does not
+ * compile.
+ */
 export type OperationHandlers<State, Names extends OpName> = {
   readonly [N in Names]: (state: State, operation: OperationOf<N>) => HandlerResult<N>;
 };

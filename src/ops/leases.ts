@@ -1,9 +1,9 @@
 /**
  * Operations on leases. When a lease expires or is revoked, its keys are deleted.
  *
- * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. A lease
- * outlives its deadline until the leader commits a `leaseExpire` operation for it. Until then, a renewal still keeps
- * the lease alive.
+ * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. A
+ * lease outlives its deadline until the leader commits a `leaseExpire` operation for it. Until then, a
+ * renewal still keeps the lease alive.
  */
 import { defineOp } from './spec.ts';
 
@@ -16,7 +16,10 @@ export const leaseGrant = defineOp({
   request: {
     id: 'int64',
     ttlMs: 'ttlMs',
-    /** If set, the permissions to the lease's keys decide who may use it, as in etcd. Otherwise only its owner may. */
+    /**
+     * If set, the permissions to the lease's keys decide who may use it, as in etcd. Otherwise only its owner
+     * may.
+     */
     shared: 'shared',
   },
   response: { lease: 'int64', ttlMs: 'count' },
@@ -28,13 +31,16 @@ export const leaseRenew = defineOp({
   priority: 'renewal',
   permission: 'owner',
   request: { ids: 'renewedIds' },
-  /** `ttlsMs` has the remaining time of each lease, in the order of the request; 0 for a lease that does not exist. */
+  /**
+   * `ttlsMs` has the remaining time of each lease, in the order of the request; 0 for a lease that does not
+   * exist.
+   */
   response: { ttlsMs: 'counts' },
 });
 
 /**
- * Removes the lease and deletes all its keys in one revision, in key order. If the lease has no keys, no revision is
- * created.
+ * Removes the lease and deletes all its keys in one revision, in key order. If the lease has no keys, no
+ * revision is created.
  */
 export const leaseRevoke = defineOp({
   tag: 13,
@@ -47,9 +53,9 @@ export const leaseRevoke = defineOp({
 });
 
 /**
- * Removes each lease in `ids` whose deadline has passed. The keys of each lease are deleted in a separate revision.
- * `term` is the term of the leader that proposed the operation. The operation does nothing if its log entry has a
- * different term, so a deposed leader cannot expire leases.
+ * Removes each lease in `ids` whose deadline has passed. The keys of each lease are deleted in a separate
+ * revision. `term` is the term of the leader that proposed the operation. The operation does nothing if its
+ * log entry has a different term, so a deposed leader cannot expire leases.
  */
 export const leaseExpire = defineOp({
   tag: 14,
@@ -58,7 +64,10 @@ export const leaseExpire = defineOp({
   permission: 'leader',
   deletesUnnamedKeys: true,
   request: { term: 'count', ids: 'ids' },
-  /** `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with them. */
+  /**
+   * `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with
+   * them.
+   */
   response: { expired: 'ids', deleted: 'count' },
 });
 

@@ -13,18 +13,18 @@ export const put = defineWrite({
     conditions: 'conditions',
     returnPrevious: 'returnPrevious',
     /**
-     * The lease to attach the key to, or `keep` to leave its current lease. If omitted, the key is detached from any
-     * lease, as in etcd.
+     * The lease to attach the key to, or `keep` to leave its current lease. If omitted, the key is detached
+     * from any lease, as in etcd.
      */
     lease: 'lease',
     /**
-     * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. The resulting
-     * key is always new, so such a put must not have conditions.
+     * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. The
+     * resulting key is always new, so such a put must not have conditions.
      */
     sequential: 'sequential',
     /**
-     * Makes the key expire after this time (expiry.ts), or `keep` to leave its deadline. If omitted, it does not
-     * expire.
+     * Makes the key expire after this time (expiry.ts), or `keep` to leave its deadline. If omitted, it does
+     * not expire.
      */
     ttlMs: 'keyTtlMsOrKeep',
   },

@@ -1,17 +1,17 @@
 /**
- * The table of metadata queries: all reads except those in reads.ts, which can also be steps of a transaction. Their
- * types, encoding, validation, permissions and size estimates are derived from it.
+ * The table of metadata queries: all reads except those in reads.ts, which can also be steps of a
+ * transaction. Their types, encoding, validation, permissions and size estimates are derived from it.
  *
- * A paginated query returns the items that sort after `after`, or the first page if that is null. It returns at most
- * `limit` items, or a full page if that is 0.
+ * A paginated query returns the items that sort after `after`, or the first page if that is null. It returns
+ * at most `limit` items, or a full page if that is 0.
  */
 import { defineQuery, type QueryFieldTypes, type QuerySpec } from './query-spec.ts';
 import type { OpFieldValues } from './spec.ts';
 
 const QUERIES = {
   /**
-   * Returns a lease, or null if it does not exist, with one page of its keys. If the client may not read all keys of
-   * the lease, `keys` is null and `keyCount` is 0.
+   * Returns a lease, or null if it does not exist, with one page of its keys. If the client may not read all
+   * keys of the lease, `keys` is null and `keyCount` is 0.
    */
   leaseInspect: defineQuery({
     tag: 5,
@@ -49,8 +49,9 @@ const QUERIES = {
     response: { sessions: 'sessions', more: 'bool' },
   }),
   /**
-   * Lists the revisions that put or deleted `key`, newest first, up to `maxRevision` unless that is 0. For a put that
-   * is older than `compactRevision` and can still be read, the list has the oldest readable revision instead.
+   * Lists the revisions that put or deleted `key`, newest first, up to `maxRevision` unless that is 0. For a
+   * put that is older than `compactRevision` and can still be read, the list has the oldest readable revision
+   * instead.
    */
   keyHistory: defineQuery({
     tag: 10,

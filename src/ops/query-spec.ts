@@ -46,7 +46,9 @@ type QueryAccess<Args> =
   | { readonly permission: 'observe' | 'owner' }
   | {
       readonly permission: 'keys';
-      /** Returns the keys that the result reveals. Nodes reject a key that is empty or exceeds `maxKeyBytes`. */
+      /**
+       * Returns the keys that the result reveals. Nodes reject a key that is empty or exceeds `maxKeyBytes`.
+       */
       touches(request: Args): readonly [TouchedKeys, ...TouchedKeys[]];
     };
 
@@ -63,8 +65,8 @@ export interface LeaseInfo {
   readonly principal: Principal;
   readonly ttlMs: number;
   /**
-   * Time until the lease's deadline, as of the last applied log entry. 0 means that the lease is about to expire,
-   * although a renewal may still save it.
+   * Time until the lease's deadline, as of the last applied log entry. 0 means that the lease is about to
+   * expire, although a renewal may still save it.
    */
   readonly remainingMs: number;
   readonly keyCount: number;
@@ -73,14 +75,17 @@ export interface LeaseInfo {
 export interface FencedPrefix {
   readonly prefix: Bytes;
   /**
-   * Identifies the lock whose fencing token is required for writes under `prefix`. A lock is a wait queue of keys, and
-   * `waitQueue` is their common prefix. Neither `waitQueue` nor `prefix` may start with the other. Otherwise a client
-   * could need the lock's token to add its own key to the queue.
+   * Identifies the lock whose fencing token is required for writes under `prefix`. A lock is a wait queue of
+   * keys, and `waitQueue` is their common prefix. Neither `waitQueue` nor `prefix` may start with the other.
+   * Otherwise a client could need the lock's token to add its own key to the queue.
    */
   readonly waitQueue: Bytes;
 }
 
-/** A key prefix whose writes need a fencing token, together with the client identity that set this requirement. */
+/**
+ * A key prefix whose writes need a fencing token, together with the client identity that set this
+ * requirement.
+ */
 export interface FencedPrefixWithCreator extends FencedPrefix {
   readonly principal: Principal;
 }
@@ -92,8 +97,8 @@ export interface SessionInfo {
   readonly principal: Principal;
   readonly ttlMs: number;
   /**
-   * Time until the session's deadline, as of the last applied log entry. 0 means that the session is about to expire,
-   * although a renewal may still save it.
+   * Time until the session's deadline, as of the last applied log entry. 0 means that the session is about to
+   * expire, although a renewal may still save it.
    */
   readonly remainingMs: number;
   /** Number of responses that the session stores because the client has not acknowledged them yet. */

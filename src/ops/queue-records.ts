@@ -18,7 +18,8 @@
  *              ▲          ▲        │  └────► dead
  *              └──────────┴────────┘
  *
- * A client with the permission to use a queue can write these keys by hand, so the parsers here accept any text.
+ * A client with the permission to use a queue can write these keys by hand, so the parsers here accept any
+ * text.
  */
 
 export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;
@@ -48,7 +49,10 @@ export const QUEUE_SUFFIX_BYTES = 30;
 /** The size limits of stored states. A larger state was written by a put, and is ignored. */
 export const MAX_STATE_BYTES = 4_096;
 export const MAX_WORKER_STATE_BYTES = 8_192;
-/** A job that was delayed or retried keeps the place of its push, so the first one need not have waited longest. */
+/**
+ * A job that was delayed or retried keeps the place of its push, so the first one need not have waited
+ * longest.
+ */
 export const OLDEST_JOB_CANDIDATES = 16;
 /** About 17 years. */
 export const MAX_DELAY_MS: number = 2 ** 39;
@@ -60,7 +64,10 @@ export const ABANDONED_ERROR = 'the worker stopped or disconnected before finish
 const MAX_DATE_MS = 8.64e15;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
 const JOB_ID = /^(\d{16})-(\d{5})$/u;
-/** Matches an object of at most 16 scalar fields. Nested or wide JSON takes many times longer to parse per byte. */
+/**
+ * Matches an object of at most 16 scalar fields. Nested or wide JSON takes many times longer to parse per
+ * byte.
+ */
 const FLAT_OBJECT = /^\{(?:\s*"\w{1,32}"\s*:\s*(?:"[^"\\]*(?:\\.[^"\\]*)*"|[\w.+-]{1,32})\s*[,}]){1,16}\s*$/u;
 
 export interface RetrySettings {
@@ -85,8 +92,9 @@ export interface JobState extends RetrySettings, JobFailure {
   /** The time of the last failure in milliseconds since 1970, by the clock of its worker. */
   readonly failedAtMs?: number | undefined;
   /**
-   * Set if the next attempt is the last, and the worker of the previous one died. Either this job killed that process,
-   * or another job in it did. If the attempt runs alone, only the job that caused it is dead-lettered.
+   * Set if the next attempt is the last, and the worker of the previous one died. Either this job killed that
+   * process, or another job in it did. If the attempt runs alone, only the job that caused it is
+   * dead-lettered.
    */
   readonly runsAlone?: true | undefined;
 }
@@ -94,14 +102,17 @@ export interface JobState extends RetrySettings, JobFailure {
 /** Its settings apply where a job has none. */
 export interface WorkerState extends RetrySettings {
   /**
-   * The worker's `label` option. The stored name must not change: the state machine writes this JSON, so an existing log
-   * would replay to different bytes than other replicas hold.
+   * The worker's `label` option. The stored name must not change: the state machine writes this JSON, so an
+   * existing log would replay to different bytes than other replicas hold.
    */
   readonly who?: string | undefined;
   /** The worker's time of day, and the cluster time, at its last request. */
   readonly wallMs?: number | undefined;
   readonly clusterMs: number;
-  /** The space-separated IDs of the jobs that the last request claimed. A duplicate of that request returns them. */
+  /**
+   * The space-separated IDs of the jobs that the last request claimed. A duplicate of that request returns
+   * them.
+   */
   readonly claimed?: string | undefined;
 }
 
@@ -197,8 +208,8 @@ function textOf(fields: Fields, name: keyof typeof MAX_TEXT_LENGTHS): string | u
 }
 
 /**
- * Returns why a client may not give the key a lease or a TTL; null if it may. The expiry of these keys moves jobs or
- * wakes workers, so forging them would bypass `MAX_CLAIMS` or use up `MAX_WAKEUP_WEIGHT` (queues.ts).
+ * Returns why a client may not give the key a lease or a TTL; null if it may. The expiry of these keys moves
+ * jobs or wakes workers, so forging them would bypass `MAX_CLAIMS` or use up `MAX_WAKEUP_WEIGHT` (queues.ts).
  */
 export function checkQueueKeyLifetime(
   key: Uint8Array,

@@ -1,8 +1,10 @@
 /**
- * The operations of work queues. queue-records.ts describes their keys. Jobs also move when such a key expires by itself:
- * `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the attempts of its worker.
+ * The operations of work queues. queue-records.ts describes their keys. Jobs also move when such a key
+ * expires by itself: `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the
+ * attempts of its worker.
  *
- * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to be alive.
+ * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to
+ * be alive.
  */
 import { parseQueueKey, QUEUE_SUFFIX_BYTES } from './queue-records.ts';
 import { type Bytes, keyWeight } from './records.ts';
@@ -12,22 +14,31 @@ import { defineOp, defineWrite, type KeyAccess } from './spec.ts';
 export const MAX_JOBS_PER_TAKE = 128;
 /** The most bytes of payloads and states that one `queueTake` claims. Its first job may be larger. */
 export const MAX_BYTES_PER_TAKE: number = 1 << 20;
-/** The most jobs that one worker may hold. All other writes wait while they are requeued after its lease expires. */
+/**
+ * The most jobs that one worker may hold. All other writes wait while they are requeued after its lease
+ * expires.
+ */
 export const MAX_CLAIMS = 10_000;
 /** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
 export const WAKE_TIMEOUT_MS = 500;
 /**
- * The total `keyWeight` of the `woken/` keys of all queues. Further workers are woken without a timeout. Each expiry can
- * create 128 such keys, even in a full store, so without a limit one request could double the heap.
+ * The total `keyWeight` of the `woken/` keys of all queues. Further workers are woken without a timeout. Each
+ * expiry can create 128 such keys, even in a full store, so without a limit one request could double the
+ * heap.
  */
 export const MAX_WAKEUP_WEIGHT = 8_192;
 
-/** Returns the claim limit per worker for the queue with this key prefix. A long queue name lowers the limit. */
+/**
+ * Returns the claim limit per worker for the queue with this key prefix. A long queue name lowers the limit.
+ */
 export function maxClaimsPerWorker(prefix: Bytes): number {
   return Math.floor(MAX_CLAIMS / keyWeight(prefix.length + QUEUE_SUFFIX_BYTES));
 }
 
-/** Returns how much a key counts toward the `limit` of a `keyExpire`, including the workers that its expiry wakes. */
+/**
+ * Returns how much a key counts toward the `limit` of a `keyExpire`, including the workers that its expiry
+ * wakes.
+ */
 export function expiryWeight(key: string): number {
   return keyWeight(key.length) * (parseQueueKey(key)?.dir === 'woken' ? MAX_JOBS_PER_TAKE : 1);
 }
@@ -46,7 +57,10 @@ export const queuePush = defineWrite({
     /** The first `JobState` as JSON: the job's type and retry settings. */
     settings: 'note',
     delayMs: 'delayMs',
-    /** If not empty, further pushes with this text only report the first job, while it exists and for at least `dedupMs`. */
+    /**
+     * If not empty, further pushes with this text only report the first job, while it exists and for at least
+     * `dedupMs`.
+     */
     dedupId: 'note',
     dedupMs: 'delayMs',
   },
@@ -63,12 +77,13 @@ export const queuePush = defineWrite({
 });
 
 /**
- * Completes attempts of the worker with this lease, and claims its next jobs in the order of their ids. If the worker wants
- * more jobs than there are, it becomes idle.
+ * Completes attempts of the worker with this lease, and claims its next jobs in the order of their ids. If
+ * the worker wants more jobs than there are, it becomes idle.
  *
- * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's requests
- * from 1. A copy of the last request changes nothing, and returns the same jobs. Any other number fails with FENCED, and
- * so does a request whose lease has keys outside the queue: a lease serves one worker, which bounds its claims.
+ * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's
+ * requests from 1. A copy of the last request changes nothing, and returns the same jobs. Any other number
+ * fails with FENCED, and so does a request whose lease has keys outside the queue: a lease serves one worker,
+ * which bounds its claims.
  */
 export const queueTake = defineOp({
   tag: 26,
@@ -97,7 +112,9 @@ export const queueTake = defineOp({
     /** The positions of the `ends` whose jobs the worker does not hold. A copy of a request reports none. */
     rejected: 'counts',
     isIdle: 'bool',
-    /** Whether the worker got no job because it has no room for one, or because the next job must run alone. */
+    /**
+     * Whether the worker got no job because it has no room for one, or because the next job must run alone.
+     */
     isBlocked: 'bool',
   },
   check: ({ ends }) =>
@@ -116,7 +133,10 @@ export const queueRetry = defineOp({
   uses: movesJobs,
 });
 
-/** Declares a deletion, so that workers can drain a full store. kv/queues/drain-reserve.ts bounds what they add. */
+/**
+ * Declares a deletion, so that workers can drain a full store. kv/queues/drain-reserve.ts bounds what they
+ * add.
+ */
 function movesJobs({ key }: { readonly key: Bytes }): readonly KeyAccess[] {
   const end = key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte));
   return [

@@ -3,7 +3,9 @@ import type { Bytes, KeyRange, KvRecord, Revision } from './records.ts';
 
 export type Read = GetQuery | ScanQuery | HistoricalQuery;
 
-/** Reads several keys at one revision. The result has a record or null for each key, in the order of `keys`. */
+/**
+ * Reads several keys at one revision. The result has a record or null for each key, in the order of `keys`.
+ */
 export interface GetQuery {
   readonly type: 'get';
   readonly keys: readonly Bytes[];
@@ -21,15 +23,16 @@ export interface ScanQuery {
 }
 
 /**
- * A get or scan at an earlier revision. Revision 0 means the current revision. For a consistent paginated scan, request
- * every page at the revision of the first page.
+ * A get or scan at an earlier revision. Revision 0 means the current revision. For a consistent paginated
+ * scan, request every page at the revision of the first page.
  */
 export interface HistoricalQuery {
   readonly type: 'historical';
   readonly revision: Revision;
   readonly read: GetQuery | ScanQuery;
   /**
-   * If set, the read treats a record as absent unless its create and modification revisions are within these bounds.
+   * If set, the read treats a record as absent unless its create and modification revisions are within these
+   * bounds.
    */
   readonly filter?: RevisionFilter | undefined;
 }
@@ -59,16 +62,16 @@ export interface ScanResult {
 }
 
 /**
- * The result of a read at an earlier revision. For each page, a scan examines a limited number of keys and skips those
- * that did not exist at that revision. So more pages may follow an empty page, and a count may cover only part of the
- * range.
+ * The result of a read at an earlier revision. For each page, a scan examines a limited number of keys and
+ * skips those that did not exist at that revision. So more pages may follow an empty page, and a count may
+ * cover only part of the range.
  */
 export interface HistoricalResult {
   readonly type: 'historical';
   readonly result: GetResult | ScanResult;
   /**
-   * The last key that the scan examined, which need not be in the result. The next page starts beyond this key, in the
-   * direction of the scan. Null if there is no next page.
+   * The last key that the scan examined, which need not be in the result. The next page starts beyond this
+   * key, in the direction of the scan. Null if there is no next page.
    */
   readonly resume: Bytes | null;
 }

@@ -1,10 +1,15 @@
 /** Records, and the ways in which operations refer to them. Keys are bytes and need not be UTF-8. */
 export type Bytes = Uint8Array;
 
-/** The version of the whole store. Each operation that changes records increases it by one. An empty store is at 1. */
+/**
+ * The version of the whole store. Each operation that changes records increases it by one. An empty store is
+ * at 1.
+ */
 export type Revision = number;
 
-/** A key with its value and metadata. `version` counts the puts since creation; `lease` is 0n without a lease. */
+/**
+ * A key with its value and metadata. `version` counts the puts since creation; `lease` is 0n without a lease.
+ */
 export interface KvRecord {
   readonly key: Bytes;
   readonly value: Bytes;
@@ -13,11 +18,14 @@ export interface KvRecord {
   readonly version: number;
   readonly lease: bigint;
   /**
-   * The cluster time from which the record is due to expire (expiry.ts); missing if it does not expire. It has no lease
-   * then.
+   * The cluster time from which the record is due to expire (expiry.ts); missing if it does not expire. It
+   * has no lease then.
    */
   readonly deadlineMs?: number;
-  /** The time until `deadlineMs` when the record was read. Only the records of responses and watch events have it. */
+  /**
+   * The time until `deadlineMs` when the record was read. Only the records of responses and watch events have
+   * it.
+   */
   readonly remainingMs?: number;
 }
 
@@ -28,8 +36,8 @@ export type KeyLifetime = Pick<KvRecord, 'lease' | 'deadlineMs'>;
 export const NO_LEASE = 0n;
 
 /**
- * A single key or a range of keys. If `end` is null, it is the single key `start`. Otherwise it is the range [start,
- * end), and an empty `end` means that the range has no upper bound.
+ * A single key or a range of keys. If `end` is null, it is the single key `start`. Otherwise it is the range
+ * [start, end), and an empty `end` means that the range has no upper bound.
  */
 export interface KeyRange {
   readonly start: Bytes;
@@ -37,8 +45,8 @@ export interface KeyRange {
 }
 
 /**
- * A precondition of a write, checked when the write is applied. A `revision` or `version` condition always fails if the
- * key does not exist, even if it compares with 0. Use `absent` to test for a missing key.
+ * A precondition of a write, checked when the write is applied. A `revision` or `version` condition always
+ * fails if the key does not exist, even if it compares with 0. Use `absent` to test for a missing key.
  */
 export type Condition =
   | { readonly type: 'absent' }
@@ -47,8 +55,9 @@ export type Condition =
   | { readonly type: 'version'; readonly version: number };
 
 /**
- * A fencing token sent with a write, and the lock that the token belongs to. The token is valid while it equals the
- * create revision of the first key in the lock's wait queue. `waitQueue` is the key prefix of that queue.
+ * A fencing token sent with a write, and the lock that the token belongs to. The token is valid while it
+ * equals the create revision of the first key in the lock's wait queue. `waitQueue` is the key prefix of that
+ * queue.
  */
 export interface Fence {
   /** The key prefix of the lock's wait queue; never empty. */
@@ -57,8 +66,9 @@ export interface Fence {
 }
 
 /**
- * A transaction's comparison of one key, or of every key in a range. Values are compared byte by byte. As in etcd, a
- * missing key has version, revisions and lease 0, and every comparison of its value is false, even `!=`.
+ * A transaction's comparison of one key, or of every key in a range. Values are compared byte by byte. As in
+ * etcd, a missing key has version, revisions and lease 0, and every comparison of its value is false, even
+ * `!=`.
  */
 export interface Compare {
   readonly target: KeyRange;
@@ -70,7 +80,10 @@ export type Operand =
   | { readonly type: 'value'; readonly value: Bytes }
   | { readonly type: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
   | { readonly type: 'lease'; readonly lease: bigint }
-  /** The number of keys in the target. Unlike the fields of the remaining keys, it shows that a key was deleted. */
+  /**
+   * The number of keys in the target. Unlike the fields of the remaining keys, it shows that a key was
+   * deleted.
+   */
   | { readonly type: 'count'; readonly number: number };
 
 /** Returns how many ordinary keys take about as much CPU time and heap memory as one key of this length. */

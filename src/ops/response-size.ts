@@ -1,7 +1,7 @@
 /**
- * The one measure for the size of responses. It walks every field, so it also counts those that are added later. The
- * result is about the memory that a copy takes, and not less than the encoded size. Nodes reject requests by it, so the
- * constants must be the same on all of them.
+ * The one measure for the size of responses. It walks every field, so it also counts those that are added
+ * later. The result is about the memory that a copy takes, and not less than the encoded size. Nodes reject
+ * requests by it, so the constants must be the same on all of them.
  */
 import type { Bytes, KvRecord } from './records.ts';
 

@@ -1,11 +1,15 @@
 /**
- * The language in which an operation is described. A description is data: it names the type of each field. Every part
- * that handles fields (the encoder, the decoder, generators) has one table with a row for each field type, and no
- * row for an operation. This also keeps the code that only nodes need out of the SDK's browser bundle.
+ * The language in which an operation is described. A description is data: it names the type of each field.
+ * Every part that handles fields (the encoder, the decoder, generators) has one table with a row for each
+ * field type, and no row for an operation. This also keeps the code that only nodes need out of the SDK's
+ * browser bundle.
  */
 import type { Bytes, Compare, Condition, Fence, KeyRange, KvRecord, Revision } from './records.ts';
 
-/** The types of a request's fields. wire/operations has their bytes, and docs/reference/limits.md their limits. */
+/**
+ * The types of a request's fields. wire/operations has their bytes, and docs/reference/limits.md their
+ * limits.
+ */
 export interface BasicRequestFieldTypes {
   /** A key. It is not empty, and within the node's limit for keys. */
   key: Bytes;
@@ -16,11 +20,18 @@ export interface BasicRequestFieldTypes {
   int64: bigint;
   /** A revision, from 1. */
   revision: Revision;
-  /** A key or a range of keys. A request can have only one, and a range cannot be combined with conditions. */
+  /**
+   * A key or a range of keys. A request can have only one, and a range cannot be combined with conditions.
+   */
   target: KeyRange;
-  /** The handler checks them. They need the permission to read the written keys, because a CONFLICT has the record. */
+  /**
+   * The handler checks them. They need the permission to read the written keys, because a CONFLICT has the
+   * record.
+   */
   conditions: readonly Condition[];
-  /** Whether the response has the replaced records. If set, it needs the permission to read the written keys. */
+  /**
+   * Whether the response has the replaced records. If set, it needs the permission to read the written keys.
+   */
   returnPrevious: boolean;
   fence: Fence;
   valueOrKeep: Bytes | 'keep';
@@ -42,12 +53,17 @@ export interface BasicRequestFieldTypes {
   renewedIds: readonly bigint[];
   /** A key prefix that a client may fence. */
   fencedPrefix: Bytes;
-  /** Lists of keys, of whole records and of leases, for an import. Their parts have the limits of the types above. */
+  /**
+   * Lists of keys, of whole records and of leases, for an import. Their parts have the limits of the types
+   * above.
+   */
   keys: readonly Bytes[];
   records: readonly KvRecord[];
   leases: readonly { readonly id: bigint; readonly ttlMs: number }[];
   bool: boolean;
-  /** The prefix of a queue's keys, such as `~queue/mails#`. The keys of its jobs are within the node's limit. */
+  /**
+   * The prefix of a queue's keys, such as `~queue/mails#`. The keys of its jobs are within the node's limit.
+   */
   queue: Bytes;
   /** Up to `MAX_NOTE_BYTES`, whatever the node's limits are. */
   note: Bytes;
@@ -57,7 +73,10 @@ export interface BasicRequestFieldTypes {
 }
 
 export const MAX_NOTE_BYTES = 4_096;
-/** How an attempt can end. `dead` is a failure without further attempts; `givenBack` does not count as an attempt. */
+/**
+ * How an attempt can end. `dead` is a failure without further attempts; `givenBack` does not count as an
+ * attempt.
+ */
 export const JOB_OUTCOMES = ['done', 'failed', 'dead', 'givenBack'] as const;
 
 export interface JobCompletion {
@@ -84,7 +103,10 @@ export interface NonRecursiveResponseTypes {
   records: readonly KvRecord[];
 }
 
-/** Maps the name of each field to its type. The types that contain other operations or responses are in index.ts. */
+/**
+ * Maps the name of each field to its type. The types that contain other operations or responses are in
+ * index.ts.
+ */
 export type RequestFields = Readonly<Record<string, keyof BasicRequestFieldTypes | 'steps'>>;
 export type ResponseFields = Readonly<
   Record<string, keyof NonRecursiveResponseTypes | 'results' | 'resolution'>
@@ -106,7 +128,10 @@ export type OpFieldValues<F, Types = BasicRequestFieldTypes> = {
   readonly [K in keyof F as F[K] extends OptionalFieldType ? never : K]: Types[F[K] & keyof Types];
 } & { readonly [K in keyof F as F[K] extends OptionalFieldType ? K : never]?: Types[F[K] & keyof Types] };
 
-/** Keys that a request reads or changes. Permissions, audit, fences and the checks of transactions are derived from them. */
+/**
+ * Keys that a request reads or changes. Permissions, audit, fences and the checks of transactions are derived
+ * from them.
+ */
 export type KeyAccess =
   | {
       readonly does: 'write';
@@ -129,8 +154,8 @@ export type KeyAccess =
     };
 
 /**
- * How an operation is treated under load. A write that adds data can be retried later. A write that frees something or
- * keeps something alive must get through.
+ * How an operation is treated under load. A write that adds data can be retried later. A write that frees
+ * something or keeps something alive must get through.
  *
  *   priority    under overload    processed                               counts toward the in-flight limit for
  *   sheddable   may be rejected   in the order of the client's requests   requests
@@ -166,27 +191,39 @@ export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
   readonly permission: Permission;
   /** The fields of the request, in the order of their bytes. */
   readonly request: Q;
-  /** The fields of the response, in the order of their bytes. Every response also has `type` and `revision`. */
+  /**
+   * The fields of the response, in the order of their bytes. Every response also has `type` and `revision`.
+   */
   readonly response: R;
   /**
-   * Returns why the request is invalid, or null. For rules that the field types do not express. It also runs when an
-   * entry is read from the log, without limits, so a later version must not make it stricter.
+   * Returns why the request is invalid, or null. For rules that the field types do not express. It also runs
+   * when an entry is read from the log, without limits, so a later version must not make it stricter.
    */
   check?(request: Args, limits: OperationLimits): string | null;
-  /** The keys of an operation that has the permission `keys`, but is no step of a transaction and has no fence. */
+  /**
+   * The keys of an operation that has the permission `keys`, but is no step of a transaction and has no
+   * fence.
+   */
   uses?(request: Args): readonly KeyAccess[];
   /** The operation deletes keys, such as those of a lease, so it may take long although it names none. */
   readonly deletesUnnamedKeys?: true;
-  /** The order of two such operations on one key does not matter, so the SDK may retry one after the other. */
+  /**
+   * The order of two such operations on one key does not matter, so the SDK may retry one after the other.
+   */
   readonly commutes?: true;
 }
 
 export interface WriteSpec<Q, R, Args> extends OpSpec<Q, R, Args> {
-  /** Returns every key that the handler changes or reveals. Conditions and fences are added by `touchedKeysOf`. */
+  /**
+   * Returns every key that the handler changes or reveals. Conditions and fences are added by
+   * `touchedKeysOf`.
+   */
   touches(request: Args): readonly [KeyAccess, ...KeyAccess[]];
 }
 
-/** Requires that the fields of the common header are named after their types, because they are found by name. */
+/**
+ * Requires that the fields of the common header are named after their types, because they are found by name.
+ */
 type CheckedHeaderFields<Q> = {
   readonly [K in keyof Q]: Q[K] extends 'conditions' | 'returnPrevious' | 'fence' ? K : unknown;
 };
@@ -199,8 +236,8 @@ export function defineOp<const Q extends RequestFields, const R extends Response
 }
 
 /**
- * Describes an operation that changes records. It can be a step of a transaction, and gets the optional field `fence`:
- * with a fencing token, it takes effect only if that is the token of the lock's current holder.
+ * Describes an operation that changes records. It can be a step of a transaction, and gets the optional field
+ * `fence`: with a fencing token, it takes effect only if that is the token of the lock's current holder.
  */
 export function defineWrite<const Q extends RequestFields, const R extends ResponseFields>(
   spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'uses' | 'deletesUnnamedKeys'> & {

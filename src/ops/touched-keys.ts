@@ -14,7 +14,10 @@ import type { Read } from './reads.ts';
 import type { Bytes, KeyRange } from './records.ts';
 import type { KeyAccess } from './spec.ts';
 
-/** An access that an operation declares, or a read of all keys under a prefix, such as the wait queue of a lock. */
+/**
+ * An access that an operation declares, or a read of all keys under a prefix, such as the wait queue of a
+ * lock.
+ */
 export type TouchedKeys =
   | KeyAccess
   | { readonly does: 'read'; readonly key: Bytes; readonly end?: never; readonly isPrefix: true };
@@ -54,7 +57,8 @@ function keysTouchedByWrite(write: WriteOperation): readonly TouchedKeys[] {
 }
 
 /**
- * Whether the response may contain stored records. A write with conditions counts: a CONFLICT has the current record.
+ * Whether the response may contain stored records. A write with conditions counts: a CONFLICT has the current
+ * record.
  */
 function returnsRecords(write: WriteOperation): boolean {
   if ('returnPrevious' in write && write.returnPrevious) return true;

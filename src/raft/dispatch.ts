@@ -29,8 +29,8 @@ type MessageHandlers = {
 function ignore(): void {}
 
 /**
- * The handler for each role and message type. A handler runs only after the message's term has been checked. The type
- * annotation makes a missing handler a compile error.
+ * The handler for each role and message type. A handler runs only after the message's term has been checked.
+ * The type annotation makes a missing handler a compile error.
  */
 const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
   follower: {
@@ -186,7 +186,9 @@ function logIgnoredCandidate(core: RaftState, { type, term, from: peer }: Messag
   );
 }
 
-/** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */
+/**
+ * Rejects a request from an older term. The rejection carries the current term, which the sender then adopts.
+ */
 function rejectStaleTerm(core: RaftState, message: Message, now: Millis): void {
   const head = { from: core.id, to: message.from, term: core.currentTerm };
   switch (message.type) {
@@ -198,8 +200,9 @@ function rejectStaleTerm(core: RaftState, message: Message, now: Millis): void {
       return;
     case 'append':
     case 'installSnapshot':
-      // Respond with 0 instead of echoing `readSeq` and `sentAt`. The sender may have become leader of the current term
-      // since it sent the request. `readSeq` restarts in each term, so an old value could wrongly confirm a new read.
+      // Respond with 0 instead of echoing `readSeq` and `sentAt`. The sender may have become leader of the
+      // current term since it sent the request. `readSeq` restarts in each term, so an old value could
+      // wrongly confirm a new read.
       core.outbox.push({
         type: 'appendResponse',
         ...head,
@@ -227,14 +230,20 @@ function rejectStaleTerm(core: RaftState, message: Message, now: Millis): void {
   }
 }
 
-/** Whether the message is consistent with the protocol. Never throws. The caller drops and counts invalid messages. */
+/**
+ * Whether the message is consistent with the protocol. Never throws. The caller drops and counts invalid
+ * messages.
+ */
 function isWellFormed(message: Message, self: MemberId): boolean {
   if (message.to !== self || message.from === self) return false;
   if (message.type === 'installSnapshot') return message.base.term <= message.term;
   return (message.type !== 'append' && message.type !== 'pullResponse') || areEntriesContiguous(message);
 }
 
-/** Whether the entries follow `prevLog` without a gap, and their terms neither decrease nor exceed the message's term. */
+/**
+ * Whether the entries follow `prevLog` without a gap, and their terms neither decrease nor exceed the
+ * message's term.
+ */
 function areEntriesContiguous(message: AppendEntries | PullResponse): boolean {
   let { index, term } = message.prevLog;
   for (const entry of message.entries) {

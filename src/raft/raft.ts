@@ -54,10 +54,12 @@ import type { RaftState } from './state/raft-state.ts';
 import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
 
 /**
- * Raft without I/O: `step` updates the state, `drain` returns what may be sent, persisted and applied (io.ts).
+ * Raft without I/O: `step` updates the state, `drain` returns what may be sent, persisted and applied
+ * (io.ts).
  *
- * This class reads no clock and sends nothing itself. It tracks which writes are durable, and `drain` returns a vote or
- * an acknowledgement only after the matching write is durable. So the caller cannot send either too early.
+ * This class reads no clock and sends nothing itself. It tracks which writes are durable, and `drain` returns
+ * a vote or an acknowledgement only after the matching write is durable. So the caller cannot send either too
+ * early.
  */
 export class Raft {
   readonly #core: RaftState;
@@ -71,12 +73,12 @@ export class Raft {
   }
 
   /**
-   * Creates a Raft instance from the state that storage found on disk. `restoredThrough` is the last index in the
-   * snapshot from which the state machine was loaded.
+   * Creates a Raft instance from the state that storage found on disk. `restoredThrough` is the last index in
+   * the snapshot from which the state machine was loaded.
    *
-   * The caller must not store a snapshot until this node's durable term has reached the term in which the snapshot was
-   * made. Otherwise the node could restart in an older term, and accept entries from that term's deposed leader that
-   * conflict with the snapshot.
+   * The caller must not store a snapshot until this node's durable term has reached the term in which the
+   * snapshot was made. Otherwise the node could restart in an older term, and accept entries from that term's
+   * deposed leader that conflict with the snapshot.
    */
   static restore(
     options: RaftOptions,
@@ -91,7 +93,10 @@ export class Raft {
     return new Raft(core);
   }
 
-  /** Processes one input and updates the state. Call `step` any number of times, then call `drain` for the output. */
+  /**
+   * Processes one input and updates the state. Call `step` any number of times, then call `drain` for the
+   * output.
+   */
   step(input: RaftInput, now: Millis): void {
     const core = this.#core;
     this.#checker?.beforeStep();
@@ -117,7 +122,10 @@ export class Raft {
     return this.#needsDrain;
   }
 
-  /** Returns everything that is safe to send, persist or apply now. Later calls do not return the same items again. */
+  /**
+   * Returns everything that is safe to send, persist or apply now. Later calls do not return the same items
+   * again.
+   */
   drain(now: Millis): RaftOutput {
     const core = this.#core;
     const { role } = core;
@@ -205,7 +213,9 @@ export class Raft {
     return this.#core.log.membershipAt(index);
   }
 
-  /** Returns the newest term runs of the entries up to `index`, which a snapshot of these entries must store. */
+  /**
+   * Returns the newest term runs of the entries up to `index`, which a snapshot of these entries must store.
+   */
   termsThrough(index: LogIndex): readonly TermRun[] {
     return this.#core.log.termsThrough(index);
   }
@@ -238,20 +248,25 @@ export class Raft {
   }
 
   /**
-   * Returns the factor, from 1 to 3, by which election timeouts are currently multiplied. The factor rises when
-   * heartbeats are often delayed although the leader is alive (heartbeat-gaps.ts).
+   * Returns the factor, from 1 to 3, by which election timeouts are currently multiplied. The factor rises
+   * when heartbeats are often delayed although the leader is alive (heartbeat-gaps.ts).
    */
   timeoutMultiplier(now: Millis): number {
     return this.#core.heartbeatGaps.timeoutMultiplier(now);
   }
 
-  /** Returns the latest time at which a quorum is known to have been alive; `now` if this node does not lead. */
+  /**
+   * Returns the latest time at which a quorum is known to have been alive; `now` if this node does not lead.
+   */
   quorumContactAt(now: Millis): Millis {
     const { role } = this.#core;
     return role.kind === 'leader' ? lastQuorumContactAt(this.#core, role, now) : now;
   }
 
-  /** Returns how long this leader has waited for a quorum to store an entry or to respond; null if it does not lead. */
+  /**
+   * Returns how long this leader has waited for a quorum to store an entry or to respond; null if it does not
+   * lead.
+   */
   commitWaitMs(now: Millis): Millis | null {
     const { role, options } = this.#core;
     if (role.kind !== 'leader') return null;
@@ -261,7 +276,8 @@ export class Raft {
   }
 
   /**
-   * Returns this node's Raft state as text, so that the simulator can recognize states that it has already explored.
+   * Returns this node's Raft state as text, so that the simulator can recognize states that it has already
+   * explored.
    */
   fingerprint(now: Millis): string {
     return fingerprintOf(this.#core, now);
@@ -389,9 +405,9 @@ function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
 }
 
 /**
- * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not lead keeps
- * only a quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
- * A leader without peers keeps none.
+ * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not
+ * lead keeps only a quarter of that, because it replicates no entries. If it is elected, it reads older
+ * entries from disk. A leader without peers keeps none.
  */
 function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
   if (role.kind !== 'leader') log.evictCachedEntries(lastApplied, options.maxTailBytes / 4);

@@ -19,12 +19,16 @@ export interface RaftStatus {
   readonly base: LogPosition;
   readonly last: LogPosition;
   readonly durableIndex: LogIndex;
-  /** The term that is synced to disk. A snapshot made in a later term must not be stored yet (see `Raft.restore`). */
+  /**
+   * The term that is synced to disk. A snapshot made in a later term must not be stored yet (see
+   * `Raft.restore`).
+   */
   readonly durableTerm: Term;
   readonly commitIndex: LogIndex;
   /**
-   * The leader's commit index as last known to this node. It is above `commitIndex` while this node lacks entries. Null
-   * while unknown, for example because a new leader has not yet committed an entry of its own term.
+   * The leader's commit index as last known to this node. It is above `commitIndex` while this node lacks
+   * entries. Null while unknown, for example because a new leader has not yet committed an entry of its own
+   * term.
    */
   readonly leaderCommit: LogIndex | null;
   readonly lastApplied: LogIndex;
@@ -39,7 +43,9 @@ export interface RaftStatus {
   readonly uncommittedBytes: number;
   readonly readsPending: number;
   readonly transferTarget: MemberId | null;
-  /** True if this node leads, has committed its no-op, and no membership change or transfer is in progress. */
+  /**
+   * True if this node leads, has committed its no-op, and no membership change or transfer is in progress.
+   */
   readonly mayReconfigure: boolean;
   /** The replication state of each peer; empty unless this node leads. */
   readonly peers: readonly PeerStatus[];

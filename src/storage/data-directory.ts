@@ -1,10 +1,11 @@
 /**
- * Creates and opens a node's data directory; directory-inspection.ts describes its files. The order of the steps matters:
+ * Creates and opens a node's data directory; directory-inspection.ts describes its files. The order of the
+ * steps matters:
  *
- * - Create: the directory, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
- *   writes), and last the identity file. Each step is durable before the next begins.
- * - Open: check the formats of the files and the node id, then open LevelDB (which takes the lock). Then read the
- *   identity file again, because another process may have changed it before the lock was taken.
+ * - Create: the directory, then LevelDB in `log/` (which takes the lock), then the watermark file (the count
+ *   of durable writes), and last the identity file. Each step is durable before the next begins.
+ * - Open: check the formats of the files and the node id, then open LevelDB (which takes the lock). Then read
+ *   the identity file again, because another process may have changed it before the lock was taken.
  * - Renew, after data loss: move all files to `lost/` (data-loss.ts), then create the directory again.
  */
 import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
@@ -81,20 +82,20 @@ export interface DataDirectoryOptions {
   readonly path: string;
   readonly nodeId: string;
   /**
-   * Whether the node is configured with peers, which may have copies of the data. If so, a directory that has lost data
-   * is replaced with an empty directory instead of causing an error.
+   * Whether the node is configured with peers, which may have copies of the data. If so, a directory that has
+   * lost data is replaced with an empty directory instead of causing an error.
    * @default false
    */
   readonly hasPeers?: boolean;
   /**
-   * Whether the node bootstraps a cluster automatically if the directory has none. If so, the remains of an earlier
-   * cluster are rejected with CORRUPT.
+   * Whether the node bootstraps a cluster automatically if the directory has none. If so, the remains of an
+   * earlier cluster are rejected with CORRUPT.
    * @default false
    */
   readonly autoBootstraps?: boolean;
   /**
-   * Source of random bytes for the id of a new directory (its "incarnation"). Two directories must never get the same
-   * id, so the bytes must be unpredictable.
+   * Source of random bytes for the id of a new directory (its "incarnation"). Two directories must never get
+   * the same id, so the bytes must be unpredictable.
    */
   readonly randomBytes: (count: number) => Uint8Array;
   /** Calls `fn` once, about `delayMs` from now. */
@@ -102,8 +103,8 @@ export interface DataDirectoryOptions {
   /** @default LOCAL_DISK */
   readonly disk?: Disk;
   /**
-   * Size of a snapshot chunk, in bytes. Must be the same on all nodes, and must not change while snapshots exist.
-   * Simulations use small chunks.
+   * Size of a snapshot chunk, in bytes. Must be the same on all nodes, and must not change while snapshots
+   * exist. Simulations use small chunks.
    * @default SNAPSHOT_CHUNK_BYTES
    */
   readonly snapshotChunkBytes?: number;
@@ -115,8 +116,8 @@ export interface DataDirectoryOptions {
 }
 
 /**
- * Opens the data directory, or creates it if it is missing. Rejects with DATA_DIR_UNUSABLE, DATA_LOCKED, WRONG_NODE,
- * FORMAT_UNSUPPORTED, CORRUPT or IO_FAILED.
+ * Opens the data directory, or creates it if it is missing. Rejects with DATA_DIR_UNUSABLE, DATA_LOCKED,
+ * WRONG_NODE, FORMAT_UNSUPPORTED, CORRUPT or IO_FAILED.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const handle = (options.disk ?? LOCAL_DISK).at(options.path);
@@ -133,8 +134,8 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /**
- * Opens or creates the data directory. If it replaces an unusable directory, the parameter `lost` says why the old data
- * was unusable, and the new identity file records that reason.
+ * Opens or creates the data directory. If it replaces an unusable directory, the parameter `lost` says why
+ * the old data was unusable, and the new identity file records that reason.
  */
 async function openOrCreate(
   handle: DirectoryHandle,
@@ -187,7 +188,10 @@ async function openOrCreate(
   }
 }
 
-/** Rejects with CORRUPT if the directory belongs to no cluster, but has files that only a cluster member writes. */
+/**
+ * Rejects with CORRUPT if the directory belongs to no cluster, but has files that only a cluster member
+ * writes.
+ */
 async function assertNoEarlierCluster(
   handle: DirectoryHandle,
   names: readonly string[],
@@ -211,8 +215,8 @@ interface DataDirectoryParts {
   readonly options: DataDirectoryOptions;
   readonly warnings: readonly string[];
   /**
-   * Whether the data directory had snapshots just before this process locked it. The value may be outdated, because
-   * another process could change the directory until the lock was taken.
+   * Whether the data directory had snapshots just before this process locked it. The value may be outdated,
+   * because another process could change the directory until the lock was taken.
    */
   readonly hadSnapshots: boolean;
 }
@@ -254,8 +258,9 @@ export class DataDirectory {
   }
 
   /**
-   * The number of durable writes that each peer last reported, as read from disk at startup. A peer that now reports a
-   * lower number has had its disk rolled back. Empty after `replaceWithEmpty` has replaced the data directory.
+   * The number of durable writes that each peer last reported, as read from disk at startup. A peer that now
+   * reports a lower number has had its disk rolled back. Empty after `replaceWithEmpty` has replaced the data
+   * directory.
    */
   get peerWriteCounts(): PeerWriteCounts {
     return this.#peerWriteCounts;
@@ -276,8 +281,8 @@ export class DataDirectory {
   }
 
   /**
-   * Durably stores the genesis record: the cluster's id and initial voters. Storing the same record again does nothing.
-   * A different record is rejected with WRONG_CLUSTER.
+   * Durably stores the genesis record: the cluster's id and initial voters. Storing the same record again
+   * does nothing. A different record is rejected with WRONG_CLUSTER.
    */
   async saveGenesis(genesis: Genesis): Promise<void> {
     const known = this.#identity.genesis;
@@ -294,11 +299,11 @@ export class DataDirectory {
   }
 
   /**
-   * Records that this node has joined the cluster. `membership` must be committed and must contain this node's current
-   * member id.
+   * Records that this node has joined the cluster. `membership` must be committed and must contain this
+   * node's current member id.
    *
-   * Also deletes this node's old data of the same cluster. That data is no longer needed: a majority has committed
-   * `membership`, so that majority also has all earlier committed entries.
+   * Also deletes this node's old data of the same cluster. That data is no longer needed: a majority has
+   * committed `membership`, so that majority also has all earlier committed entries.
    */
   async completeJoin(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
@@ -326,7 +331,10 @@ export class DataDirectory {
     return this.#lostDirectories.some((dir) => classifyLostDirectory(dir, this.#identity).kind !== 'kept');
   }
 
-  /** Deletes the lost directories of which the cluster has every write. Call it when the node has the data of its cluster. */
+  /**
+   * Deletes the lost directories of which the cluster has every write. Call it when the node has the data of
+   * its cluster.
+   */
   async deleteLostData(): Promise<void> {
     await this.#deleteLostDirectories(['superseded', 'taken over']);
   }
@@ -372,9 +380,10 @@ export class DataDirectory {
   }
 
   /**
-   * Makes this directory the first member of a recovered cluster, in one atomic step. The log must be closed, and the
-   * recovered cluster's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
-   * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
+   * Makes this directory the first member of a recovered cluster, in one atomic step. The log must be closed,
+   * and the recovered cluster's first snapshot must be stored and end behind the log. From then on the older
+   * snapshots belong to another cluster and are ignored, and `openLog` replaces the log by that snapshot, as
+   * it does with a fetched one.
    */
   async bootstrapRecoveredCluster(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
     const { id, last, membership } = snapshot;
@@ -391,8 +400,8 @@ export class DataDirectory {
   }
 
   /**
-   * Gives up this node's cluster for its recovered cluster. Moves the data to `lost/`, as `replaceWithEmpty` does. `roster` has
-   * the nodes that this node will ask to let it join.
+   * Gives up this node's cluster for its recovered cluster. Moves the data to `lost/`, as `replaceWithEmpty`
+   * does. `roster` has the nodes that this node will ask to let it join.
    */
   async yieldToRecoveredCluster(recoveredCluster: Genesis, roster: readonly MemberRecord[]): Promise<void> {
     const { genesis, replaces } = this.#identity;
@@ -404,8 +413,9 @@ export class DataDirectory {
   }
 
   /**
-   * Gives up the data of a retired node whose cluster serves without it, as `replaceWithEmpty` does. The others may run on
-   * older copies of their data, so it first records whether their leader's log has all of this one.
+   * Gives up the data of a retired node whose cluster serves without it, as `replaceWithEmpty` does. The
+   * others may run on older copies of their data, so it first records whether their leader's log has all of
+   * this one.
    */
   async returnToCluster(reason: string, leaderLog: LogTail | null): Promise<void> {
     const { retired } = this.#identity;
@@ -439,8 +449,9 @@ export class DataDirectory {
   }
 
   /**
-   * Gives up this node's data: moves it to the subdirectory `lost/`, records `reason`, and creates an empty directory with
-   * a new random id. The node must then join the cluster as a new member. The log and snapshots must not be in use.
+   * Gives up this node's data: moves it to the subdirectory `lost/`, records `reason`, and creates an empty
+   * directory with a new random id. The node must then join the cluster as a new member. The log and
+   * snapshots must not be in use.
    */
   async replaceWithEmpty(reason: string): Promise<void> {
     const { handle, options } = this.#parts;
@@ -461,17 +472,17 @@ export class DataDirectory {
   }
 
   /**
-   * Marks this node's snapshots as unusable. Called when this node's state machine has diverged from that of the
-   * majority. The mark is stored on disk until `keepOnlyTrustedSnapshot` clears it.
+   * Marks this node's snapshots as unusable. Called when this node's state machine has diverged from that of
+   * the majority. The mark is stored on disk until `keepOnlyTrustedSnapshot` clears it.
    */
   async markSnapshotsUntrusted(reason: string): Promise<void> {
     await this.#updateIdentityFile({ distrusted: reason });
   }
 
   /**
-   * Clears the mark with which `markSnapshotsUntrusted` declared this node's snapshots unusable. First deletes all
-   * snapshots except `snapshot`, which must come from a node with the correct state. The caller must close the log
-   * before this call.
+   * Clears the mark with which `markSnapshotsUntrusted` declared this node's snapshots unusable. First
+   * deletes all snapshots except `snapshot`, which must come from a node with the correct state. The caller
+   * must close the log before this call.
    */
   async keepOnlyTrustedSnapshot(snapshot: SnapshotManifest): Promise<void> {
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));
@@ -498,7 +509,10 @@ export class DataDirectory {
     );
   }
 
-  /** Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous call. */
+  /**
+   * Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous
+   * call.
+   */
   async #updateIdentityFile(change: Partial<IdentityRecord>): Promise<void> {
     await this.#enqueue(async () => {
       const identity = { ...this.#identity, ...change };
@@ -523,12 +537,13 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the log. Rejects with CORRUPT if acknowledged data is corrupt, and with REPAIRING if it is missing. May also
-   * reject with FORMAT_UNSUPPORTED or IO_FAILED. A closed log may be opened again; it then continues from the newest
-   * snapshot, as after a restart.
+   * Opens the log. Rejects with CORRUPT if acknowledged data is corrupt, and with REPAIRING if it is missing.
+   * May also reject with FORMAT_UNSUPPORTED or IO_FAILED. A closed log may be opened again; it then continues
+   * from the newest snapshot, as after a restart.
    */
   async openLog(genesisMembership: Membership): Promise<LogStore> {
-    // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it again.
+    // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it
+    // again.
     if (this.#log?.failure) throw this.#log.failure;
     if (this.#log !== null && !this.#log.isClosedCleanly) throw new Error('the log is already open');
     const { handle, options } = this.#parts;
@@ -543,7 +558,8 @@ export class DataDirectory {
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
-    // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the original cluster's.
+    // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the
+    // original cluster's.
     const { genesis, memberSince } = this.#identity;
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.recoveryOrigin?.lastIndex ?? -1)) {
       throw (
@@ -554,8 +570,8 @@ export class DataDirectory {
   }
 
   /**
-   * Rejects if a start with these options would not find this directory intact on the local disk. It changes nothing.
-   * The node goes on writing, so the caller should believe only an error that it gets twice.
+   * Rejects if a start with these options would not find this directory intact on the local disk. It changes
+   * nothing. The node goes on writing, so the caller should believe only an error that it gets twice.
    */
   async checkReopening({ path, nodeId }: Pick<DataDirectoryOptions, 'path' | 'nodeId'>): Promise<void> {
     const own = this.#parts.handle;
@@ -593,7 +609,9 @@ export class DataDirectory {
   }
 }
 
-/** Reads the identity file; null if it does not exist. Rejects with CORRUPT, WRONG_NODE or FORMAT_UNSUPPORTED. */
+/**
+ * Reads the identity file; null if it does not exist. Rejects with CORRUPT, WRONG_NODE or FORMAT_UNSUPPORTED.
+ */
 async function readIdentity(
   directory: DirectoryHandle,
   nodeId: string,

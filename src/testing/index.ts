@@ -1,4 +1,7 @@
-/** `quorate/testing`: a cluster of real nodes for a test, in its process or in containers (docs/guide/testing.md). */
+/**
+ * `quorate/testing`: a cluster of real nodes for a test, in its process or in containers
+ * (docs/guide/testing.md).
+ */
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export type {

@@ -4,8 +4,8 @@ import { isError, messageOf } from './thrown.ts';
 export type Outcome = 'applied' | 'not-applied' | 'unknown';
 
 /**
- * The properties of an error code. `retryable` means that the same call may succeed later or on another node. `outcome`
- * is the default for the code, which an individual error may override.
+ * The properties of an error code. `retryable` means that the same call may succeed later or on another node.
+ * `outcome` is the default for the code, which an individual error may override.
  */
 interface CodeInfo {
   readonly retryable: boolean;
@@ -86,8 +86,8 @@ export const ERROR_CODES = {
 export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
- * The meaning of each error code, for docs/reference/errors.md. It is separate from `ERROR_CODES`, so that bundlers can leave it
- * out of browser builds.
+ * The meaning of each error code, for docs/reference/errors.md. It is separate from `ERROR_CODES`, so that
+ * bundlers can leave it out of browser builds.
  */
 export const ERROR_DESCRIPTIONS = {
   CONFLICT: 'A write condition failed.',
@@ -177,7 +177,8 @@ export interface ErrorDetails {
   /** The node ID of the leader, if it is known. */
   readonly leader?: string;
   /**
-   * The specific cause of a failed administrative request, such as an access change, a membership change or an import.
+   * The specific cause of a failed administrative request, such as an access change, a membership change or
+   * an import.
    */
   readonly reason?: string;
   /** How long to wait before retrying, in milliseconds. */
@@ -200,7 +201,10 @@ export interface ErrorDetails {
   readonly at?: string;
   /** An upper bound on how stale the node's state is, in milliseconds; missing if it is unknown. */
   readonly ageMs?: number;
-  /** Set by the SDK if a write's outcome is unknown. It identifies the write, so that `db.resolve` can look it up. */
+  /**
+   * Set by the SDK if a write's outcome is unknown. It identifies the write, so that `db.resolve` can look it
+   * up.
+   */
   readonly operation?: string;
 }
 
@@ -218,7 +222,10 @@ export interface QuorateErrorInit {
   readonly cause?: unknown;
 }
 
-/** Marks the errors of all copies of this class. It is not part of the type, because each copy would have its own. */
+/**
+ * Marks the errors of all copies of this class. It is not part of the type, because each copy would have its
+ * own.
+ */
 const MARK = Symbol.for('quorate.error');
 
 /** The error type of all Quorate APIs. Recognize it with `QuorateError.is`, and branch on its `code`. */
@@ -230,9 +237,9 @@ export class QuorateError extends Error {
   /** True if the same call may succeed later or on another node. Check `outcome` before repeating a write. */
   readonly retryable: boolean;
   /**
-   * Whether the failed write took effect. `not-applied` means that it did not and never will, so it is safe to repeat.
-   * `unknown` means that it may have taken effect, or still may. In that case `db.resolve(error)` returns the outcome,
-   * and cancels the write if it was not applied yet.
+   * Whether the failed write took effect. `not-applied` means that it did not and never will, so it is safe
+   * to repeat. `unknown` means that it may have taken effect, or still may. In that case `db.resolve(error)`
+   * returns the outcome, and cancels the write if it was not applied yet.
    */
   readonly outcome: Outcome;
   /** Structured details, which depend on the code. */
@@ -257,14 +264,18 @@ export class QuorateError extends Error {
     Object.defineProperty(QuorateError.prototype, MARK, { value: true });
   }
 
-  /** Returns the error as it appears in HTTP responses. Without this method, `JSON.stringify` would omit `message`. */
+  /**
+   * Returns the error as it appears in HTTP responses. Without this method, `JSON.stringify` would omit
+   * `message`.
+   */
   toJSON(): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'retryable' | 'details'> {
     const { code, message, outcome, retryable, details } = this;
     return { code, message, outcome, retryable, details };
   }
 
   /**
-   * Returns whether a value is a `QuorateError`, even if it comes from another realm or another copy of the package.
+   * Returns whether a value is a `QuorateError`, even if it comes from another realm or another copy of the
+   * package.
    *
    * @param value - Any caught value.
    */
@@ -283,13 +294,14 @@ export class QuorateError extends Error {
 }
 
 /**
- * Creates an error without a stack trace. An overloaded node creates thousands of errors for rejected requests. Their
- * stack traces are of no use, and capturing one takes ten times as long as the rest of creating the error.
+ * Creates an error without a stack trace. An overloaded node creates thousands of errors for rejected
+ * requests. Their stack traces are of no use, and capturing one takes ten times as long as the rest of
+ * creating the error.
  */
 export function withoutStackTrace(make: () => QuorateError): QuorateError {
   const { stackTraceLimit } = Error;
-  // Use `Reflect.set`, which does not throw if the application has frozen `Error`. The error then keeps its stack
-  // trace.
+  // Use `Reflect.set`, which does not throw if the application has frozen `Error`. The error then keeps its
+  // stack trace.
   Reflect.set(Error, 'stackTraceLimit', 0);
   try {
     return make();

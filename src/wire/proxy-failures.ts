@@ -19,7 +19,8 @@ const CAUSES: readonly (readonly [status: RegExp, cause: string, code?: ErrorCod
 /**
  * Returns the error for a response that a node's API would not send. `location` is the target of a redirect.
  *
- * Most statuses give UNAVAILABLE, which clients retry, because a proxy also sends them while it is being reconfigured.
+ * Most statuses give UNAVAILABLE, which clients retry, because a proxy also sends them while it is being
+ * reconfigured.
  */
 export function errorFromProxyResponse(status: number, body: string, location?: string): QuorateError {
   const [, cause, code = 'UNAVAILABLE'] = CAUSES.find(([statuses]) => statuses.test(String(status))) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Inspects thrown values. `instanceof Error` is false for an error from another JavaScript realm. In Jest's sandbox,
- * that includes every error of Node.js itself.
+ * Inspects thrown values. `instanceof Error` is false for an error from another JavaScript realm. In Jest's
+ * sandbox, that includes every error of Node.js itself.
  */
 
 /** Whether `value` is an error, from any realm. */

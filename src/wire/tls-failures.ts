@@ -1,10 +1,13 @@
 /**
- * Converts the TLS errors of an outgoing connection into errors that tell the user what to do. Node.js identifies TLS
- * errors by a mix of OpenSSL's codes and its own codes.
+ * Converts the TLS errors of an outgoing connection into errors that tell the user what to do. Node.js
+ * identifies TLS errors by a mix of OpenSSL's codes and its own codes.
  */
 import { QuorateError } from './errors.ts';
 
-/** Matches the error codes for a certificate of an unknown CA. Node.js uses OpenSSL's names without `X509_V_ERR_`. */
+/**
+ * Matches the error codes for a certificate of an unknown CA. Node.js uses OpenSSL's names without
+ * `X509_V_ERR_`.
+ */
 const UNKNOWN_ISSUER = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_UNTRUSTED$)/u;
 const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^CERT_HAS_EXPIRED$/u, 'has expired'],
@@ -16,15 +19,18 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:CERT_|INVALID_|PATH_LENGTH_)/u, 'is not accepted'],
 ];
 
-/** Describes a certificate error as a phrase that completes "the certificate …". Returns null for other error codes. */
+/**
+ * Describes a certificate error as a phrase that completes "the certificate …". Returns null for other error
+ * codes.
+ */
 export function describeCertificateError(code: string): string | null {
   const found = CERTIFICATE_FAULTS.find(([codes]) => codes.test(code));
   return found === undefined ? null : `${found[1]} (${code})`;
 }
 
 /**
- * Converts a TLS error into a `QuorateError`. Returns null for other errors, which are usually network failures.
- * `isCaGiven` is false if the client has no CA certificate configured and trusts only public CAs.
+ * Converts a TLS error into a `QuorateError`. Returns null for other errors, which are usually network
+ * failures. `isCaGiven` is false if the client has no CA certificate configured and trusts only public CAs.
  */
 export function errorFromTlsFailure(error: Error, isCaGiven = true): QuorateError | null {
   if (QuorateError.is(error)) return error;

@@ -7,8 +7,8 @@ import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startInContainers } from './support/cluster.ts';
 
 /**
- * A sample with both cluster sizes and every kind of fault that containers simulate better than processes: pause,
- * isolation, one-way links, ring, constrained election, packet loss, leases and power cut.
+ * A sample with both cluster sizes and every kind of fault that containers simulate better than processes:
+ * pause, isolation, one-way links, ring, constrained election, packet loss, leases and power cut.
  * test/faults/matrix/README.md says how to run all rows.
  */
 const SAMPLE = new Set([6, 10, 13, 16, 18, 22, 29, 35]);

@@ -1,5 +1,6 @@
 /**
- * Checks the effect of each link fault with packets of the test. No node runs, so every counted byte is from the test.
+ * Checks the effect of each link fault with packets of the test. No node runs, so every counted byte is from
+ * the test.
  * @module-tag long
  * @module-tag docker
  */
@@ -104,7 +105,10 @@ test('a lossy link loses its share at random, and a throttled one delivers at it
   expect(passed).toBeLessThan(Math.min(allowed, packets));
 });
 
-/** A cluster without running nodes. Hosts do not report closed ports either, so only the test's packets are counted. */
+/**
+ * A cluster without running nodes. Hosts do not report closed ports either, so only the test's packets are
+ * counted.
+ */
 async function quietCluster(nodes: number): Promise<Cluster<Containers>> {
   const cluster = new Cluster(await Containers.plan({ nodes }));
   const rules =

@@ -1,5 +1,6 @@
 /**
- * Faults of one machine that no row of the matrix uses. Checks their effect, and that the other nodes continue.
+ * Faults of one machine that no row of the matrix uses. Checks their effect, and that the other nodes
+ * continue.
  * @module-tag long
  * @module-tag docker
  */

@@ -1,6 +1,6 @@
 /**
- * Placements in containers, with 16 writers, a lock holder and a watch. test/faults/zones.test.ts has the same on
- * processes, with a delay between the zones.
+ * Placements in containers, with 16 writers, a lock holder and a watch. test/faults/zones.test.ts has the
+ * same on processes, with a delay between the zones.
  * @module-tag docker
  * @module-tag long
  */

@@ -47,8 +47,8 @@ async function compose(...args: readonly string[]): Promise<string> {
 }
 
 /**
- * Starts a compose file with free ports, the stand-in for the base image, and labels for the cleanup. Returns the
- * addresses that replace 127.0.0.1:7400, 7410 and so on.
+ * Starts a compose file with free ports, the stand-in for the base image, and labels for the cleanup. Returns
+ * the addresses that replace 127.0.0.1:7400, 7410 and so on.
  */
 async function up(file: string, nodes: number): Promise<readonly string[]> {
   const addresses = (await freePorts(nodes)).map((port) => `127.0.0.1:${port}`);

@@ -1,5 +1,6 @@
 /**
- * The SDK, the CLI and the console behind an nginx that is misconfigured or restrictive. They work, or name the cause.
+ * The SDK, the CLI and the console behind an nginx that is misconfigured or restrictive. They work, or name
+ * the cause.
  * @module-tag long
  * @module-tag nginx
  */
@@ -24,7 +25,10 @@ const HOST = 'proxy_set_header Host $http_host;';
 const WORKING = `${UPGRADE} ${HOST} ${PASS}`;
 const UNREACHABLE = ['--advertise', '127.0.0.1:9'];
 
-/** Starts nginx with these directives in its `server` block. The upstream `nodes` has all nodes unless some are given. */
+/**
+ * Starts nginx with these directives in its `server` block. The upstream `nodes` has all nodes unless some
+ * are given.
+ */
 function proxyFor(cluster: Cluster, server: string, nodes = cluster.nodes): Promise<Nginx> {
   const upstream = nodes.map(({ client }) => `server ${client};`).join(' ');
   return startNginx(
@@ -174,7 +178,8 @@ test.for([
   const file = `${cluster.backend.dir}/backup.snapshot`;
   for (const follower of followers) await cluster.pause(follower);
   const saving = quorate(['snapshot', 'save', file, '--endpoints', nginx.address, '--timeout', '30s']);
-  // The leader cannot confirm its state while the followers are paused, and would send an interim response each second.
+  // The leader cannot confirm its state while the followers are paused, and would send an interim response
+  // each second.
   await sleep(2_500);
   for (const follower of followers) await cluster.resume(follower);
   expect(await saving).toMatchObject({ code: 0 });
@@ -251,7 +256,9 @@ describe('the console', { tags: ['chromium'] }, () => {
   });
 });
 
-/** Returns a `server` block that serves the console's files, and handles all other requests with `directive`. */
+/**
+ * Returns a `server` block that serves the console's files, and handles all other requests with `directive`.
+ */
 function afterLoading(directive: string): string {
   return `${HOST} location /console/ { ${PASS} } location / { if ($http_accept !~ text/html) { ${directive} } ${PASS} }`;
 }

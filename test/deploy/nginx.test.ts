@@ -1,6 +1,6 @@
 /**
- * The SDK, the CLI and the console behind cluster/nginx. The nodes advertise an address at which nothing listens, so every
- * request must pass the proxy, which balances them over all nodes.
+ * The SDK, the CLI and the console behind cluster/nginx. The nodes advertise an address at which nothing
+ * listens, so every request must pass the proxy, which balances them over all nodes.
  * @module-tag long
  * @module-tag nginx
  * @module-tag chromium

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of the installation, a renewal and a restore as the pages have them, with real systemd, ssh and npm.
- * The tests share one cluster, and run in their order.
+ * Runs the commands of the installation, a renewal and a restore as the pages have them, with real systemd,
+ * ssh and npm. The tests share one cluster, and run in their order.
  * @module-tag long
  * @module-tag docker
  * @module-tag systemd
@@ -41,8 +41,8 @@ async function follow(heading: string): Promise<string> {
 }
 
 /**
- * Fetches the backups, and returns the command that restores them. The two blocks run in separate shells, because the
- * ssh of the first would read the confirmation that is meant for the second.
+ * Fetches the backups, and returns the command that restores them. The two blocks run in separate shells,
+ * because the ssh of the first would read the confirmation that is meant for the second.
  */
 async function fetchBackups(): Promise<string> {
   const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');

@@ -1,6 +1,6 @@
 /**
- * Clients of etcd use a real node with TLS, access tokens, access rules and an audit trail. The tests share the node, so
- * each has its own principals for rejections, and reads the trail up to its own last record.
+ * Clients of etcd use a real node with TLS, access tokens, access rules and an audit trail. The tests share
+ * the node, so each has its own principals for rejections, and reads the trail up to its own last record.
  */
 import { once } from 'node:events';
 import { constants } from 'node:http2';

@@ -1,6 +1,7 @@
 /**
- * Asks etcd 3.5 and Quorate the same questions about users and roles, and calls every other method with too few permissions.
- * The tests of a transport share their servers, and each continues with the users of the one before.
+ * Asks etcd 3.5 and Quorate the same questions about users and roles, and calls every other method with too
+ * few permissions. The tests of a transport share their servers, and each continues with the users of the one
+ * before.
  * @module-tag newest-etcd
  * @module-tag long
  */

@@ -1,4 +1,7 @@
-/** A request with extreme values gets a response on every way in, and the other requests of its connection do too. */
+/**
+ * A request with extreme values gets a response on every way in, and the other requests of its connection do
+ * too.
+ */
 import { once } from 'node:events';
 import { pack } from 'msgpackr';
 import { afterAll, beforeAll, expect, test } from 'vitest';

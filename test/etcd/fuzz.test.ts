@@ -1,5 +1,6 @@
 /**
- * A short run of the differential fuzzer. `scripts/campaigns/etcd-fuzz.mjs` sets the variables for a long one.
+ * A short run of the differential fuzzer. `scripts/campaigns/etcd-fuzz.mjs` sets the variables for a long
+ * one.
  * @module-tag etcd
  */
 import { readFileSync } from 'node:fs';

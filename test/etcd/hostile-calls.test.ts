@@ -131,7 +131,9 @@ describe('on a node with 8 MiB for requests', { tags: ['linux'] }, () => {
     await closed(session);
   }
 
-  /** Resolves when the node has closed one of these connections. Each begins when the one before is answered. */
+  /**
+   * Resolves when the node has closed one of these connections. Each begins when the one before is answered.
+   */
   async function jsonWatches(count: number): Promise<void> {
     const ends: Promise<void>[] = [];
     for (let begun = 0; begun < count; begun += 1) {

@@ -1,6 +1,6 @@
 /**
- * `quorate import etcd` and `quorate export etcd`, with a real etcd 3.5 on the other side. A proxy gives the answers in
- * which 3.7 differs.
+ * `quorate import etcd` and `quorate export etcd`, with a real etcd 3.5 on the other side. A proxy gives the
+ * answers in which 3.7 differs.
  * @module-tag etcd
  * @module-tag long
  */

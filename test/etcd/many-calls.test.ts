@@ -46,8 +46,8 @@ const AUTHORITY = Buffer.concat([Buffer.of(0x01), hpackString('etcd')]);
 const GET_A = Buffer.of(0, 0, 0, 0, 3, 0x0a, 1, 0x61);
 
 /**
- * Connects without a client library, which would choose the order of the frames. The client of Node.js with nghttp2 1.68
- * also gives up after 1,000 answers to calls that it has cancelled.
+ * Connects without a client library, which would choose the order of the frames. The client of Node.js with
+ * nghttp2 1.68 also gives up after 1,000 answers to calls that it has cancelled.
  */
 function connectRaw({ nodes }: Cluster) {
   const [host = '', port] = (nodes[0]?.client ?? '').split(':');

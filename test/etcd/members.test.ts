@@ -1,6 +1,6 @@
 /**
- * Changes the members of three nodes of etcd 3.5 and of three of Quorate in the same way, through a follower, and expects
- * the same answers. `etcdctl` 3.5 asks over gRPC.
+ * Changes the members of three nodes of etcd 3.5 and of three of Quorate in the same way, through a follower,
+ * and expects the same answers. `etcdctl` 3.5 asks over gRPC.
  * @module-tag newest-etcd
  * @module-tag long
  */

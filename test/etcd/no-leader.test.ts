@@ -164,7 +164,8 @@ test('a node without its state rejects a watch with an error after which the Go 
   const node = cluster.node('n1');
   node.launch();
   await waitFor('the port', () => node.status());
-  // The gateway answers from the start. gRPC gets the same errors during a long replay of the log without a leader.
+  // The gateway answers from the start. gRPC gets the same errors during a long replay of the log without a
+  // leader.
   const watch = async (headers = {}): Promise<string> =>
     await (await post(node, 'watch', '{"create_request":{"key":"YQ=="}}', headers)).text();
   expect(await watch()).toContain('etcdserver: server stopped');

@@ -1,6 +1,6 @@
 /**
- * Generated rules and requests, through the SDK, HTTP and etcd's gRPC API. Each protocol uses another node, so the
- * requests also show that a change of the rules counts on all nodes as soon as it is acknowledged.
+ * Generated rules and requests, through the SDK, HTTP and etcd's gRPC API. Each protocol uses another node,
+ * so the requests also show that a change of the rules counts on all nodes as soon as it is acknowledged.
  * @module-tag long
  */
 import * as fc from 'fast-check';
@@ -16,7 +16,10 @@ import { bytes, keys, ops, put } from './support/requests.ts';
 const LETTERS = ['a', 'b', 'c'];
 const next = (letter: string): string => String.fromCharCode(letter.charCodeAt(0) + 1);
 
-/** The keys of a rule, with the sample keys that they cover. `ax` stands for all longer keys that begin with `a`. */
+/**
+ * The keys of a rule, with the sample keys that they cover. `ax` stands for all longer keys that begin with
+ * `a`.
+ */
 const PATTERNS = LETTERS.flatMap((letter) => [
   { text: letter, covers: [letter] },
   { text: `${letter}*`, covers: [letter, `${letter}x`] },

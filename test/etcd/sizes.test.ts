@@ -1,5 +1,6 @@
 /**
- * Sends etcd 3.5 and Quorate the largest requests, and those with the largest responses, and expects the same responses.
+ * Sends etcd 3.5 and Quorate the largest requests, and those with the largest responses, and expects the same
+ * responses.
  * @module-tag etcd
  * @module-tag newest-etcd
  * @module-tag long

@@ -1,5 +1,6 @@
 /**
- * Runs each attack of test/support/attacks/kinds/ at its small size. The nodes have a small heap, so that each takes only seconds.
+ * Runs each attack of test/support/attacks/kinds/ at its small size. The nodes have a small heap, so that
+ * each takes only seconds.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

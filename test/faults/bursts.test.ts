@@ -1,5 +1,6 @@
 /**
- * Starting the calls blocks this process for seconds, while its leases run out. So no other test may run beside these.
+ * Starting the calls blocks this process for seconds, while its leases run out. So no other test may run
+ * beside these.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

@@ -54,7 +54,8 @@ test('every response to clients of etcd is possible while leaders fail, and a wa
   clients.push(...readers);
   await Promise.all(readers.map(async (reader, at) => await reader.get(KEYS[at] ?? '')));
   leader.pause();
-  // Add a client of another node. After the kills, all others may be connected to the paused leader and wait for it.
+  // Add a client of another node. After the kills, all others may be connected to the paused leader and wait
+  // for it.
   const late = new RecordedClient('late', () => nodeFor(cluster, 0));
   clients.push(late);
   work.push(keepBusy(late));

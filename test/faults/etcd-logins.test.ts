@@ -1,6 +1,7 @@
 /**
- * etcd's clients for Go, JavaScript and Python with TLS. Each watches `/quiet`, and if it has a password, it holds a
- * lease and a lock. It reports `ready`, `event VALUE`, `ended ERROR` for its watch, and `lost` for a lease.
+ * etcd's clients for Go, JavaScript and Python with TLS. Each watches `/quiet`, and if it has a password, it
+ * holds a lease and a lock. It reports `ready`, `event VALUE`, `ended ERROR` for its watch, and `lost` for a
+ * lease.
  * @module-tag long
  * @module-tag go
  * @module-tag python

@@ -10,8 +10,8 @@ import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { ROWS } from './matrix/rows.ts';
 
 /**
- * The scenarios that do not run in containers (test/containers/fault-matrix.test.ts), a failing sync, jumping clocks
- * and a wrong state. `npm run matrix` runs all of them.
+ * The scenarios that do not run in containers (test/containers/fault-matrix.test.ts), a failing sync, jumping
+ * clocks and a wrong state. `npm run matrix` runs all of them.
  */
 const SAMPLE = new Set([3, 7, 8, 17, 20, 26, 32, 39, 51]);
 const FAULTS_OF_THE_SHIM = new Set<FaultName>(['clockJump', 'failSync']);

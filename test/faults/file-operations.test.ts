@@ -1,6 +1,6 @@
 /**
- * Traces a standalone node to list the kinds of file operations that it performs, and then fails each kind once. A kind
- * is a system call, its caller (LevelDB or Node.js) and a file name without its numbers.
+ * Traces a standalone node to list the kinds of file operations that it performs, and then fails each kind
+ * once. A kind is a system call, its caller (LevelDB or Node.js) and a file name without its numbers.
  * @module-tag long
  * @module-tag cc
  */
@@ -46,7 +46,9 @@ async function hasPerformed(node: TracedNode, kinds: readonly string[]): Promise
   return kinds.every((kind) => performed.has(kind));
 }
 
-/** Evidence that the workload has reached snapshots, a LevelDB compaction, and all uses of the scratch file. */
+/**
+ * Evidence that the workload has reached snapshots, a LevelDB compaction, and all uses of the scratch file.
+ */
 const SERVING_KINDS = [
   'write snapshots/*-????????',
   'unlink snapshots/*-????????',

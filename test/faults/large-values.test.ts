@@ -8,8 +8,8 @@ import { Cluster } from '../support/harness/cluster.mjs';
 const TEN_MEGABIT_BYTES = 1_250_000;
 
 /**
- * That large values do not break a link or end a leadership is tested in test/property/sim/connectivity, where no other
- * program can interfere.
+ * That large values do not break a link or end a leadership is tested in test/property/sim/connectivity,
+ * where no other program can interfere.
  */
 test('over links of 10 Mbit/s a value of a megabyte is written', async () => {
   await using cluster = await Cluster.start(withFaults());

@@ -14,7 +14,10 @@ import { waitFor } from '../support/harness/wait-for.mjs';
 
 const PATIENT = { timeoutMs: 30_000 };
 
-/** Returns the code with which a call fails. If the machine stalls, the deadline passes before the reason arrives. */
+/**
+ * Returns the code with which a call fails. If the machine stalls, the deadline passes before the reason
+ * arrives.
+ */
 async function rejection(call: () => Promise<unknown>): Promise<string> {
   return await waitFor('a rejection', async () => {
     const result = await call().catch((error: unknown) => error);

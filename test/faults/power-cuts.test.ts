@@ -13,7 +13,9 @@ import { type Plan, runPowerCuts, type Verdict } from '../support/powercuts/run-
 import { report } from '../support/report.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', import.meta.url));
-/** Three cuts after less than a second each. The second one is followed by another while the nodes restart. */
+/**
+ * Three cuts after less than a second each. The second one is followed by another while the nodes restart.
+ */
 const SEED = 75;
 
 // Guarantees: SAFETY-2
@@ -82,7 +84,10 @@ async function commandsWith(argument: string): Promise<readonly string[]> {
   return commands.filter((command) => command.includes(argument));
 }
 
-/** The disks are on one device whose file is in the directory. The device disappears after all disks have been removed. */
+/**
+ * The disks are on one device whose file is in the directory. The device disappears after all disks have been
+ * removed.
+ */
 function devicesWith(dir: string): string {
   const devices = spawnSync('losetup', ['--all'], { encoding: 'utf8' }).stdout.split('\n');
   return devices.filter((line) => line.includes(dir)).join('\n');

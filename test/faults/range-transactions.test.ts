@@ -26,7 +26,10 @@ async function toggleMembership(tx: Transaction, key: string): Promise<void> {
   else if (members[0] !== key) tx.put(key, '');
 }
 
-/** Returns the number of keys in the range after each revision that changed it, until the key `until` is written. */
+/**
+ * Returns the number of keys in the range after each revision that changed it, until the key `until` is
+ * written.
+ */
 async function countsOverTime(
   db: Db,
   range: { prefix: string },

@@ -1,5 +1,6 @@
 /**
- * Recoveries on real processes, with a round trip of 80 ms between the sites, 16 writers, a lock holder and a watch.
+ * Recoveries on real processes, with a round trip of 80 ms between the sites, 16 writers, a lock holder and a
+ * watch.
  * @module-tag long
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -126,13 +127,17 @@ testOverTrials(
       `writes resumed ${milliseconds(resumedMs)} after the command began, which took ${milliseconds(commandMs)}; ` +
         `complete until ${milliseconds(cutAtMs - completeUntilMs)} before the cut; a stopped ${milliseconds(stoppedMs)} after healing`,
     );
-    // Before `retire` and before `bootstrap`, first the command and then the node waits 2 s for the silent site.
+    // Before `retire` and before `bootstrap`, first the command and then the node waits 2 s for the silent
+    // site.
     bound(() => expect(resumedMs, 'until clients write again').toBeLessThan(10_000 + 4 * 2_000));
     bound(() => expect(stoppedMs, 'until a stops').toBeLessThan(10_000));
   },
 );
 
-/** Runs the procedure until it sends this step. Kills the command then, and the node after it has taken the step. */
+/**
+ * Runs the procedure until it sends this step. Kills the command then, and the node after it has taken the
+ * step.
+ */
 async function killAt(step: RecoveryStep['step'], survivors: readonly LocalNode[]): Promise<LocalNode> {
   const connection = { endpoints: endpointsOf(survivors) };
   const endpoints = survivors.map(({ client }) => client);

@@ -1,6 +1,6 @@
 /**
- * Placements on real processes, with a round trip of 80 ms between the zones, 16 writers, a lock holder and a watch.
- * QUORATE_ZONE_RUNS=10 loses a zone ten times in each way, for published figures.
+ * Placements on real processes, with a round trip of 80 ms between the zones, 16 writers, a lock holder and a
+ * watch. QUORATE_ZONE_RUNS=10 loses a zone ten times in each way, for published figures.
  * @module-tag long
  */
 import { tracingChannel } from 'node:diagnostics_channel';
@@ -183,7 +183,10 @@ testOverTrials(
   },
 );
 
-/** The metrics of the nodes cannot tell this, because they also count the reads of commands and of the nodes themselves. */
+/**
+ * The metrics of the nodes cannot tell this, because they also count the reads of commands and of the nodes
+ * themselves.
+ */
 async function nodeOfLocalRead(db: Db): Promise<string | null> {
   const { asyncEnd } = tracingChannel('quorate.call');
   let node: string | null = null;

@@ -44,7 +44,8 @@ test('it installs two packages, no native module, and less than 2.5 MB', async (
   ).toEqual([]);
   const bytesOnDisk = Number.parseInt(await installed.run('du', ['-sk', modules]), 10) * 1024;
   process.stdout.write(`quorate-client: ${(bytesOnDisk / 1e6).toFixed(2)} MB on disk\n`);
-  // The package has the code once per module format, and does not minify it so that uncaught errors are readable.
+  // The package has the code once per module format, and does not minify it so that uncaught errors are
+  // readable.
   expect(bytesOnDisk).toBeLessThan(2.5e6);
 });
 

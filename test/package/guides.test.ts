@@ -1,6 +1,6 @@
 /**
- * Type-checks and runs the TypeScript examples of docs/guide with the installed packages. The examples in doc comments
- * are only type-checked.
+ * Type-checks and runs the TypeScript examples of docs/guide with the installed packages. The examples in doc
+ * comments are only type-checked.
  * @module-tag long
  */
 import { execFile } from 'node:child_process';
@@ -16,7 +16,10 @@ import { storeLibraries } from '../support/store-libraries.ts';
 import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 
 const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0', ...storeLibraries()];
-/** An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run those. */
+/**
+ * An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run
+ * those.
+ */
 const STARTS_NODES = /from 'quorate\/(?:testing|server)'/u;
 
 const PROGRAMS = textFiles('docs/guide').flatMap((page) => {

@@ -25,7 +25,8 @@ let installed: InstalledPackage;
 
 beforeAll(async () => {
   installed = await installPackage();
-  // A dependency of `@grpc/grpc-js` brings the types of Node.js. The tests of types decide whether those are present.
+  // A dependency of `@grpc/grpc-js` brings the types of Node.js. The tests of types decide whether those are
+  // present.
   await rm(path.join(installed.dir, 'node_modules/@types'), { recursive: true });
 });
 
@@ -108,7 +109,8 @@ test('the list of packages of a release contains dependencies and bundled packag
   const { dependencies, devDependencies } = record(JSON.parse(readText('package.json')));
   const licenses = await readFile(path.join(ROOT, 'dist/licenses.txt'), 'utf8');
   const bundled = Object.keys(record(devDependencies)).filter((name) => licenses.includes(`${name} `));
-  // A package that reads the input of clients belongs into `dependencies`, where a user's `npm audit` sees it.
+  // A package that reads the input of clients belongs into `dependencies`, where a user's `npm audit` sees
+  // it.
   expect(bundled).toEqual(['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'shlex', 'uplot']);
   expect([...Object.keys(record(dependencies)), ...bundled].filter((name) => !names.has(name))).toEqual([]);
   expect(['vitest', 'typescript', 'esbuild'].filter((name) => names.has(name))).toEqual([]);
@@ -166,7 +168,8 @@ async function outputsOf(program: string): Promise<readonly string[]> {
   await installed.write('example.mjs', program);
   const asJavaScript = await installed.run('node', ['example.mjs']);
 
-  // Compiled without the types of Node.js and with checks of the package's declarations, as for a browser program.
+  // Compiled without the types of Node.js and with checks of the package's declarations, as for a browser
+  // program.
   await installed.write('typed.ts', program);
   const compilerOptions = {
     strict: true,
@@ -184,7 +187,8 @@ async function outputsOf(program: string): Promise<readonly string[]> {
 }
 
 /**
- * The options of `tsc` by version of TypeScript. Version 7 no longer has `node10`, which version 5 uses for `commonjs`.
+ * The options of `tsc` by version of TypeScript. Version 7 no longer has `node10`, which version 5 uses for
+ * `commonjs`.
  */
 const CONSUMERS = [
   ['own', { module: 'commonjs' }],

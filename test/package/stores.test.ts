@@ -1,6 +1,7 @@
 /**
- * The stores for express-session, express-rate-limit and Keyv, from both packed packages and with the real libraries.
- * examples/stores has dependencies of its own, so the type check and lint of the repository leave it out.
+ * The stores for express-session, express-rate-limit and Keyv, from both packed packages and with the real
+ * libraries. examples/stores has dependencies of its own, so the type check and lint of the repository leave
+ * it out.
  * @module-tag long
  */
 import { readFile } from 'node:fs/promises';
@@ -32,7 +33,10 @@ async function manifestOf(name: string): Promise<Readonly<Record<string, unknown
   return record(JSON.parse(await readFile(file, 'utf8')));
 }
 
-/** Uses each store once through its library, as an ES module and as CommonJS. Compares what the programs print. */
+/**
+ * Uses each store once through its library, as an ES module and as CommonJS. Compares what the programs
+ * print.
+ */
 async function expectStoresToWork(name: string): Promise<void> {
   const modules = {
     express: 'express',

@@ -1,6 +1,7 @@
 /**
- * Seeds that the unchanged code must pass. They are the same each time, so that a failure can be attributed to a change;
- * `QUORATE_SEED` adds fresh ones. All run in the same two processes, because V8 needs long to compile the simulator.
+ * Seeds that the unchanged code must pass. They are the same each time, so that a failure can be attributed
+ * to a change; `QUORATE_SEED` adds fresh ones. All run in the same two processes, because V8 needs long to
+ * compile the simulator.
  */
 import { afterAll, expect, inject, test } from 'vitest';
 
@@ -75,7 +76,10 @@ afterAll(async () => {
   await Promise.all(idle.map((runner) => runner.close()));
 });
 
-/** Runs the seeds in one process. Throws, with the command that repeats it, if one violates an invariant or hangs. */
+/**
+ * Runs the seeds in one process. Throws, with the command that repeats it, if one violates an invariant or
+ * hangs.
+ */
 async function pass(...seeds: readonly Job[]): Promise<readonly Held[]> {
   const runner = idle.pop() ?? new SeedProcess(inject('baselineEntry'));
   const outcomes: Held[] = [];

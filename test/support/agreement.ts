@@ -2,9 +2,9 @@ import type { Cluster, LocalNode, Status } from './cluster.ts';
 import { waitFor } from './harness/wait-for.mjs';
 
 /**
- * Waits until every node has applied the same entries, and returns the nodes' statuses. The caller compares the
- * digests. This function does not wait for equal digests, because two nodes that differ at the same index never become
- * equal again.
+ * Waits until every node has applied the same entries, and returns the nodes' statuses. The caller compares
+ * the digests. This function does not wait for equal digests, because two nodes that differ at the same index
+ * never become equal again.
  */
 export async function caughtUp(
   cluster: Cluster,

@@ -11,8 +11,8 @@ export type { Cluster, LocalNode, Status };
 export type Database = Awaited<ReturnType<Cluster['connect']>>;
 
 /**
- * A cluster of real processes for one test: `await using cluster = await startCluster({ nodes: 3 })`. Call it inside
- * the test, so that a failure can print the nodes' logs.
+ * A cluster of real processes for one test: `await using cluster = await startCluster({ nodes: 3 })`. Call it
+ * inside the test, so that a failure can print the nodes' logs.
  */
 export async function startCluster(options?: ProcessOptions): Promise<Cluster> {
   return await (await planCluster(options)).startOrDispose();

@@ -1,6 +1,6 @@
 /**
- * Which nodes receive each other's messages, as a graph of working one-way links. `A>B` is in the set when B receives
- * A's messages.
+ * Which nodes receive each other's messages, as a graph of working one-way links. `A>B` is in the set when B
+ * receives A's messages.
  */
 export type Links = ReadonlySet<string>;
 
@@ -24,8 +24,8 @@ export function star(names: readonly string[], hub: string): Links {
 }
 
 /**
- * Returns true if one node is connected in both directions with enough nodes for a majority that includes itself. Then
- * the cluster can have a leader.
+ * Returns true if one node is connected in both directions with enough nodes for a majority that includes
+ * itself. Then the cluster can have a leader.
  */
 export function hasHub(names: readonly string[], links: Links): boolean {
   return names.some((hub) => {

@@ -14,7 +14,9 @@ type Corruption =
 const at = fc.nat({ max: 4_095 });
 const count = fc.integer({ min: 1, max: 12 });
 
-/** MessagePack's type bytes and numbers at the limits of their encodings. Random bytes rarely include them. */
+/**
+ * MessagePack's type bytes and numbers at the limits of their encodings. Random bytes rarely include them.
+ */
 const boundaryByte = fc.constantFrom(
   0x00,
   0x7f,

@@ -1,6 +1,6 @@
 /**
- * CAs that were made with OpenSSL for these tests. They have several attributes in their subject, and other key types
- * than Quorate's.
+ * CAs that were made with OpenSSL for these tests. They have several attributes in their subject, and other
+ * key types than Quorate's.
  */
 export interface ExternalAuthority {
   readonly cert: string;

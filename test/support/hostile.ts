@@ -7,8 +7,8 @@ import { WebSocket } from 'ws';
 const CLOSED_WITHIN_MS = 10_000;
 
 /**
- * Messages that no correct client sends. `run` resolves with how the node closed the connection, and rejects if it did
- * not.
+ * Messages that no correct client sends. `run` resolves with how the node closed the connection, and rejects
+ * if it did not.
  */
 export interface Attack {
   readonly name: string;

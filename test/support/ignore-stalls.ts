@@ -4,9 +4,9 @@ import { onTestFinished } from 'vitest';
 const MAX_STEP_MS = 10;
 
 /**
- * For tests in which something must happen in this process before a short timeout of the SDK expires. Until the test
- * ends, `performance.now` does not count stalls of the machine: it advances by at most 10 ms between two readings. So a
- * timeout of 300 ms leaves the sockets of the test many turns of the event loop.
+ * For tests in which something must happen in this process before a short timeout of the SDK expires. Until
+ * the test ends, `performance.now` does not count stalls of the machine: it advances by at most 10 ms between
+ * two readings. So a timeout of 300 ms leaves the sockets of the test many turns of the event loop.
  */
 export function ignoreStalls(): void {
   const realNow = performance.now.bind(performance);

@@ -15,8 +15,8 @@ const DEVELOPMENT = 'cdx:npm:package:development';
 export const CLIENT = { name: 'quorate-client', contains: ['msgpackr', 'ws'] };
 
 /**
- * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the development
- * dependencies that the build has copied into `dist/` (bundle.mjs).
+ * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the
+ * development dependencies that the build has copied into `dist/` (bundle.mjs).
  * @param {string} root of the repository, after a build
  * @param {typeof CLIENT} [part] the package to describe, if not `quorate`
  */
@@ -53,9 +53,11 @@ export async function listOfPackages(root, part) {
 }
 
 /**
- * Returns the dependencies that npm does not install with a package, as `name > dependency`: those for development, and
- * optional peers.
- * @param {Record<string, { devDependencies?: object, peerDependenciesMeta?: Record<string, { optional?: boolean }> }>} packages of the lockfile
+ * Returns the dependencies that npm does not install with a package, as `name > dependency`: those for
+ * development, and optional peers.
+ * @param {Record<string,
+ *   { devDependencies?: object, peerDependenciesMeta?: Record<string, { optional?: boolean }> }>} packages of
+ *   the lockfile
  */
 function neverInstalled(packages) {
   return new Set(

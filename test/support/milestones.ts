@@ -5,8 +5,8 @@ export interface Milestone {
 }
 
 /**
- * Runs faults during a load. They never overlap: if a fault is due before the one before it is over, the load waits. So
- * a cluster of three is complete again before its next leader is killed under full load.
+ * Runs faults during a load. They never overlap: if a fault is due before the one before it is over, the load
+ * waits. So a cluster of three is complete again before its next leader is killed under full load.
  */
 export class Milestones {
   /** The number of acknowledgements at the start of each milestone. */

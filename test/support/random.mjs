@@ -1,4 +1,6 @@
-/** Random choices that can be repeated with the same seed. An attack prints its seed when it finds an error. */
+/**
+ * Random choices that can be repeated with the same seed. An attack prints its seed when it finds an error.
+ */
 export class Random {
   #state;
 

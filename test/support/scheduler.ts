@@ -11,7 +11,9 @@ export const hostClock: SchedulerOptions['clock'] = {
   },
 };
 
-/** Returns the scheduler of a warmed-up node whose memory is never full. Only its lane `io` uses the clock. */
+/**
+ * Returns the scheduler of a warmed-up node whose memory is never full. Only its lane `io` uses the clock.
+ */
 export function newScheduler(options: Partial<SchedulerOptions> = {}): Scheduler {
   const scheduler = new Scheduler({ clock: hostClock, hasMemoryFor: () => true, ...options });
   scheduler.setBudgetScale(1);

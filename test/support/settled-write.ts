@@ -13,8 +13,8 @@ export interface SettledWrite {
 const WAIT_TIMEOUT_MS = 20_000;
 
 /**
- * Creates a key exactly once. The condition makes a repeated attempt harmless, and a read reveals the result of an
- * unknown one. Each key must be written by only one principal.
+ * Creates a key exactly once. The condition makes a repeated attempt harmless, and a read reveals the result
+ * of an unknown one. Each key must be written by only one principal.
  */
 export async function createOnce(db: Database, key: string, value: string): Promise<SettledWrite> {
   const deadline = performance.now() + WAIT_TIMEOUT_MS;

@@ -1,4 +1,7 @@
-/** A small disk for one node, in memory (tmpfs). Needs root on Linux. Its size can be changed while it is in use. */
+/**
+ * A small disk for one node, in memory (tmpfs). Needs root on Linux. Its size can be changed while it is in
+ * use.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdir, statfs } from 'node:fs/promises';
 import path from 'node:path';
@@ -38,8 +41,8 @@ export class SmallDisk {
 
   /** Resizes the disk so that this amount of space is free. */
   async leaveFree(bytes: number): Promise<void> {
-    // A disk cannot be smaller than its content, so this fails and is repeated if a process has written in the
-    // meantime.
+    // A disk cannot be smaller than its content, so this fails and is repeated if a process has written in
+    // the meantime.
     await waitFor(`a disk with ${bytes} bytes left`, async () => {
       const { blocks, bfree, bsize } = await statfs(this.path);
       const size = (blocks - bfree) * bsize + bytes;

@@ -1,5 +1,6 @@
 /**
- * Returns everything that a client can read, as JSON. @param {Awaited<ReturnType<typeof import('quorate').connect>>} db
+ * Returns everything that a client can read, as JSON.
+ * @param {Awaited<ReturnType<typeof import('quorate').connect>>} db
  */
 export async function contentsOf(db) {
   const entries = [];

@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs';
 
 const MANIFEST = new URL('../../examples/stores/package.json', import.meta.url);
 
-/** Returns what examples/stores installs besides Quorate, as `NAME@VERSION`. Only its own tests need the test tools. */
+/**
+ * Returns what examples/stores installs besides Quorate, as `NAME@VERSION`. Only its own tests need the test
+ * tools.
+ */
 export function storeLibraries({ withTestTools = false } = {}): readonly string[] {
   const manifest: Record<'dependencies' | 'devDependencies', Record<string, string>> = JSON.parse(
     readFileSync(MANIFEST, 'utf8'),

@@ -34,7 +34,9 @@ export async function openSocketWithHello(address: string): Promise<WebSocket> {
   return socket;
 }
 
-/** One connection to one node, without routing, retries or other nodes. So all responses are from this node. */
+/**
+ * One connection to one node, without routing, retries or other nodes. So all responses are from this node.
+ */
 export class WireClient {
   readonly node: LocalNode;
   readonly #socket: WebSocket;

@@ -8,7 +8,10 @@ import { waitFor } from './harness/wait-for.mjs';
 import { lostPuts } from './put-load.ts';
 
 const WRITERS = 16;
-/** The pause of each writer between two writes. Without it, the writers would take all processors from the nodes. */
+/**
+ * The pause of each writer between two writes. Without it, the writers would take all processors from the
+ * nodes.
+ */
 const PAUSE_MS = 100;
 
 export interface TimedWrite {
@@ -18,7 +21,10 @@ export interface TimedWrite {
   readonly acknowledgedAtMs: number;
 }
 
-/** Puts new keys below `load/` until it is stopped. `lostPuts` of put-load.ts finds the acknowledged ones that are gone. */
+/**
+ * Puts new keys below `load/` until it is stopped. `lostPuts` of put-load.ts finds the acknowledged ones that
+ * are gone.
+ */
 export class ZoneLoad implements AsyncDisposable {
   /** The revision of each acknowledged key. */
   readonly acknowledged = new Map<string, number>();
@@ -74,7 +80,10 @@ export class ZoneLoad implements AsyncDisposable {
     await Promise.all(this.#writers);
   }
 
-  /** Call it after `stop`. Waits until the watch has reported every acknowledged key, and rejects if one came twice. */
+  /**
+   * Call it after `stop`. Waits until the watch has reported every acknowledged key, and rejects if one came
+   * twice.
+   */
   async expectAllWatched(): Promise<void> {
     await waitFor('all writes in the watch', () => {
       if (this.watchError !== null) throw new Error('the watch has ended', { cause: this.watchError });
@@ -116,7 +125,10 @@ export class ZoneLoad implements AsyncDisposable {
   }
 }
 
-/** Stops the writers, and checks that the store and the watch have every acknowledged write, and that the lock is held. */
+/**
+ * Stops the writers, and checks that the store and the watch have every acknowledged write, and that the lock
+ * is held.
+ */
 export async function expectNothingLost(db: Database, load: ZoneLoad): Promise<void> {
   await load.stop();
   expect(await lostPuts(db, load)).toEqual([]);

@@ -17,8 +17,8 @@ import { waitFor } from './harness/wait-for.mjs';
 
 export interface ZoneOptions {
   /**
-   * The zone of all clients and commands. A client in another zone can connect to `node.addresses.client`, which no
-   * fault affects, with `discover: false`. @default the zone of n1
+   * The zone of all clients and commands. A client in another zone can connect to `node.addresses.client`,
+   * which no fault affects, with `discover: false`. @default the zone of n1
    */
   readonly clientZone?: string;
   /** @default 80 */
@@ -27,7 +27,10 @@ export interface ZoneOptions {
   readonly args?: readonly string[];
 }
 
-/** Each letter of `layout` is the zone of one node. All nodes are initial members, and vote until there is a placement. */
+/**
+ * Each letter of `layout` is the zone of one node. All nodes are initial members, and vote until there is a
+ * placement.
+ */
 export async function startZones(layout: string, options: ZoneOptions = {}): Promise<Zones> {
   const zones = layout.split('');
   const cluster = await startCluster(withFaults({ nodes: zones.length, zones, args: options.args ?? [] }));
@@ -65,7 +68,9 @@ export class Zones implements AsyncDisposable {
     return this.cluster.nodes.filter(({ id }) => this.zoneOf(id) === zone);
   }
 
-  /** Blocks all links between this zone and the others, also those of the clients. No connection is closed. */
+  /**
+   * Blocks all links between this zone and the others, also those of the clients. No connection is closed.
+   */
   isolate(zone: string): void {
     this.#shape(zone);
   }

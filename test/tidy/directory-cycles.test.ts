@@ -6,8 +6,9 @@ import { importsOf, reachedFrom } from './imports.ts';
 import { codeFiles, type SourceFile } from './repository.ts';
 
 /**
- * Returns the imports between directories that are part of a cycle. An import counts at the level where the two paths part:
- * `a/x/` importing `b/y/` is `a/` importing `b/`. The files directly in `a/` count as one more subdirectory, `a/*`.
+ * Returns the imports between directories that are part of a cycle. An import counts at the level where the
+ * two paths part: `a/x/` importing `b/y/` is `a/` importing `b/`. The files directly in `a/` count as one
+ * more subdirectory, `a/*`.
  */
 function directoryCycles(files: readonly SourceFile[]): readonly string[] {
   const uses = new Map<string, Set<string>>();

@@ -13,8 +13,8 @@ export const ENTRY_POINTS: readonly string[] = [
 const EXACT = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/u;
 
 /**
- * The lock file determines what is installed here, but exact versions in package.json also show it to readers. A peer
- * dependency has a range, because the user chooses its version.
+ * The lock file determines what is installed here, but exact versions in package.json also show it to
+ * readers. A peer dependency has a range, because the user chooses its version.
  */
 export function loosePins(manifest: Readonly<Record<string, unknown>>): readonly string[] {
   return ['dependencies', 'devDependencies', 'optionalDependencies'].flatMap((group) =>
@@ -25,8 +25,8 @@ export function loosePins(manifest: Readonly<Record<string, unknown>>): readonly
 }
 
 /**
- * Finds entries of the lock file that use a path or address of one machine. Only a build for another platform may have
- * no integrity hash (scripts/build/complete-lock.mjs).
+ * Finds entries of the lock file that use a path or address of one machine. Only a build for another platform
+ * may have no integrity hash (scripts/build/complete-lock.mjs).
  */
 export function boundLockEntries(lock: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.entries(record(lock['packages'])).flatMap(([name, entry]) => {

@@ -1,4 +1,7 @@
-/** `npm test` plants only a few of the mutants, so it would find a row that no longer fits the code only by chance. */
+/**
+ * `npm test` plants only a few of the mutants, so it would find a row that no longer fits the code only by
+ * chance.
+ */
 import { expect, test } from 'vitest';
 
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';

@@ -6,7 +6,9 @@ import { paths, ROOT, type SourceFile } from './repository.ts';
 /** A Markdown link to a file of the repository, to a heading in it, or to a heading of the same page. */
 const LINK = /\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)/gu;
 
-/** Checks the pages among `files`, which are the paths below `root`: the repository, or an installed package. */
+/**
+ * Checks the pages among `files`, which are the paths below `root`: the repository, or an installed package.
+ */
 export function brokenLinksIn(root: string, files: readonly string[]): readonly string[] {
   return files
     .filter((name) => name.endsWith('.md'))
@@ -61,9 +63,9 @@ const FILE_NAME = /(?<![\w…-])\w[\w./-]*\.(?:ts|mjs|md)\b/gu;
 const COMMENT = /^\s*(?:\*|\/\*|\/\/)/u;
 
 /**
- * Finds mentions of documents and files that are not in the repository, in comments and Markdown. A comment must
- * explain its reason itself, or name a page of docs. A file can be named by the end of its path: `raft/state/disk-latency.ts` or
- * `disk-latency.ts`.
+ * Finds mentions of documents and files that are not in the repository, in comments and Markdown. A comment
+ * must explain its reason itself, or name a page of docs. A file can be named by the end of its path:
+ * `raft/state/disk-latency.ts` or `disk-latency.ts`.
  */
 export function missingReferences(files: readonly SourceFile[]): readonly string[] {
   const ends = new Set(paths().flatMap(endsOf));

@@ -1,6 +1,6 @@
 /**
- * Lower bounds for the measured times: one WebSocket round trip, one synced put into LevelDB, and both together on
- * three nodes.
+ * Lower bounds for the measured times: one WebSocket round trip, one synced put into LevelDB, and both
+ * together on three nodes.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,12 @@ export async function startCopies() {
   return instanceOf(group, [leader, ...followers]);
 }
 
-/** Starts a script that prints its address. @param {ProcessGroup} group @param {string} id @param {string[]} args */
+/**
+ * Starts a script that prints its address.
+ * @param {ProcessGroup} group
+ * @param {string} id
+ * @param {string[]} args
+ */
 async function begin(group, id, args) {
   const server = new SupervisedProcess(id, group);
   let address = '';
@@ -55,7 +60,10 @@ function instanceOf(group, begun) {
   };
 }
 
-/** LevelDB runs in the measuring process, without a server. @returns {Promise<import('./list.mjs').Instance>} */
+/**
+ * LevelDB runs in the measuring process, without a server.
+ * @returns {Promise<import('./list.mjs').Instance>}
+ */
 export async function startLevel() {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-bench-'));
   const server = { id: 'level', pid: process.pid, dataDir: path.join(dir, 'level'), ...unstoppable };

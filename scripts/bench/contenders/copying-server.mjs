@@ -1,7 +1,7 @@
 /**
- * The minimum that a replicated put needs: node copying-server.mjs DIRECTORY [FOLLOWER …]. Writes each message to its own
- * disk with a sync, sends it to its followers, and answers when it and one follower have stored it. It has no
- * elections, state or limits.
+ * The minimum that a replicated put needs: node copying-server.mjs DIRECTORY [FOLLOWER …]. Writes each
+ * message to its own disk with a sync, sends it to its followers, and answers when it and one follower have
+ * stored it. It has no elections, state or limits.
  */
 import { Level } from 'level';
 import { WebSocketServer } from 'ws';

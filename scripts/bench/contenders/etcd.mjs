@@ -9,7 +9,10 @@ import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
-/** Quorate's defaults, in milliseconds. Like Quorate, etcd then picks each election timeout between 300 and 600 ms. */
+/**
+ * Quorate's defaults, in milliseconds. Like Quorate, etcd then picks each election timeout between 300 and
+ * 600 ms.
+ */
 const QUORATE_TIMEOUTS = { 'heartbeat-interval': 50, 'election-timeout': 300 };
 
 /** @type {string | null} */
@@ -85,7 +88,11 @@ async function compact(port, retainedRevisions) {
   await ask(port, 'maintenance/defragment', {}, COMMAND_TIMEOUT_MS);
 }
 
-/** @param {string} etcdctl @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
+/**
+ * @param {string} etcdctl
+ * @param {import('./servers.mjs').Servers} cluster
+ * @returns {import('./list.mjs').Backups}
+ */
 function backupsOf(etcdctl, cluster) {
   const snapshot = (/** @type {string[]} */ ...args) =>
     run(etcdctl, ['snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
@@ -129,7 +136,12 @@ function memberOf(header) {
   return typeof header === 'object' && header !== null && 'member_id' in header ? header.member_id : null;
 }
 
-/** @param {number | undefined} port @param {string} what @param {unknown} body @returns {Promise<Record<string, unknown>>} */
+/**
+ * @param {number | undefined} port
+ * @param {string} what
+ * @param {unknown} body
+ * @returns {Promise<Record<string, unknown>>}
+ */
 async function ask(port, what, body, timeoutMs = 1_000) {
   const response = await fetch(`http://127.0.0.1:${port}/v3/${what}`, {
     method: 'POST',

@@ -14,25 +14,31 @@
  * @property {readonly Server[]} servers
  * @property {() => Promise<Server>} leader waits for one
  * @property {(server: Server) => string} addressOf for clients
- * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; may reject while it does not answer
+ * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; may reject
+ *   while it does not answer
  * @property {() => Promise<number>} [term] grows with every election
- * @property {(ttlMs: number) => Promise<() => Promise<boolean>>} [keepLease] renews one lease until the returned function is called, which tells whether the lease is still alive
- * @property {(server: Server, retainedRevisions: number) => Promise<void>} [compact] compacts and defragments a store that does neither by default
+ * @property {(ttlMs: number) => Promise<() => Promise<boolean>>} [keepLease] renews one lease until the
+ *   returned function is called, which tells whether the lease is still alive
+ * @property {(server: Server, retainedRevisions: number) => Promise<void>} [compact] compacts and defragments
+ *   a store that does neither by default
  * @property {Backups} [backups]
  * @property {() => Promise<void>} stop
  *
  * @typedef {object} Backups made with the contender's own command line
  * @property {(server: Server, file: string) => Promise<unknown>} save
- * @property {(server: Server, file: string) => Promise<unknown>} restore creates the data directory of a cluster's only node
+ * @property {(server: Server, file: string) => Promise<unknown>} restore creates the data directory of a
+ *   cluster's only node
  *
  * @typedef {object} Contender
  * @property {string} about
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
- * @property {(nodes: number, options?: { canDelayFsync: boolean, hasQuorateTimeouts: boolean }) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
+ * @property {(nodes: number, options?: { canDelayFsync: boolean, hasQuorateTimeouts: boolean }) =>
+ *   Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
  * @property {string} [checkout] of Quorate, whose SDK and command line are used
  * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
- * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
+ * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own,
+ *   instead of load.mjs
  *
  * @typedef {import('../../../test/support/engine/system-packages.mjs').Requirement} Requirement
  */
@@ -85,7 +91,10 @@ export function quorateIn(checkout, about) {
   };
 }
 
-/** @param {import('../../../test/support/programs/newest-etcd.mjs').Etcd} etcd @returns {Readonly<Record<string, Contender>>} */
+/**
+ * @param {import('../../../test/support/programs/newest-etcd.mjs').Etcd} etcd
+ * @returns {Readonly<Record<string, Contender>>}
+ */
 export function contendersOfEtcd({ program, version, whyNotNewest }) {
   const caveat =
     whyNotNewest === undefined ? '' : '. **This is the installed version: a newer one could not be fetched**';

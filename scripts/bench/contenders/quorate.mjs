@@ -1,6 +1,6 @@
 /**
- * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that older commits
- * have too, so that one of those can be the baseline.
+ * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that
+ * older commits have too, so that one of those can be the baseline.
  */
 import path from 'node:path';
 
@@ -95,7 +95,11 @@ export async function startQuorate({
   };
 }
 
-/** @param {string} main @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
+/**
+ * @param {string} main
+ * @param {import('./servers.mjs').Servers} cluster
+ * @returns {import('./list.mjs').Backups}
+ */
 function backupsOf(main, cluster) {
   const snapshot = (/** @type {string[]} */ ...args) =>
     run(process.execPath, [main, 'snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });

@@ -53,7 +53,10 @@ export async function launchServers({ servers: count, portsEach, canDelayFsync =
       if (found === undefined) throw new Error(`no server ${id}`);
       return found;
     },
-    /** Waits for `ready`. If it fails, cleans up and throws the servers' output. @param {() => Promise<unknown>} ready */
+    /**
+     * Waits for `ready`. If it fails, cleans up and throws the servers' output.
+     * @param {() => Promise<unknown>} ready
+     */
     async whenReady(ready) {
       try {
         await ready();

@@ -22,7 +22,8 @@ export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
       await watch.started();
     },
     async close() {
-      // Attached before the client is closed: watches then fail, and an unhandled rejection would end the process.
+      // Attached before the client is closed: watches then fail, and an unhandled rejection would end the
+      // process.
       const over = Promise.allSettled(watching);
       await db.close();
       await over;
@@ -31,7 +32,9 @@ export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
 }
 
 /**
- * Receives events until the watch ends. @param {import('quorate').Watch} watch @param {(value: Uint8Array) => void}
+ * Receives events until the watch ends.
+ * @param {import('quorate').Watch} watch
+ * @param {(value: Uint8Array) => void}
  * hear
  */
 async function listen(watch, hear) {

@@ -1,8 +1,8 @@
 /**
- * A fleet of quiet clients. Each has its own connections, keeps one key registered, and watches one shared key. A separate
- * observer process changes the shared key and watches the registrations. sdk-process.mjs and etcd-process.go implement
- * both roles. A process takes its order as an argument, and prints its status as a JSON line whenever it has changed.
- * The observer reads the number of each change from its standard input.
+ * A fleet of quiet clients. Each has its own connections, keeps one key registered, and watches one shared
+ * key. A separate observer process changes the shared key and watches the registrations. sdk-process.mjs and
+ * etcd-process.go implement both roles. A process takes its order as an argument, and prints its status as a
+ * JSON line whenever it has changed. The observer reads the number of each change from its standard input.
  *
  * @typedef {object} Order
  * @property {'clients' | 'observer'} role
@@ -18,12 +18,15 @@
  * @property {number} losses possible losses of a registration that the clients have reported
  * @property {number} registered keys that exist, according to the observer
  * @property {number} deleted deletions of registrations that the observer has seen
- * @property {number} change number of the newest change that a client has received, or that the observer has written
+ * @property {number} change number of the newest change that a client has received, or that the observer has
+ *   written
  * @property {number} reached clients that have received that change
- * @property {number} changedAt when the last of them received it, or the write was acknowledged; see `epochMs`
+ * @property {number} changedAt when the last of them received it, or the write was acknowledged; see
+ *   `epochMs`
  * @property {string} [inspectorUrl]
  *
- * @typedef {Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> & { clients: number, client: 'sdk' | 'go', sdkProcesses?: number }} Options
+ * @typedef {Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> &
+ *   { clients: number, client: 'sdk' | 'go', sdkProcesses?: number }} Options
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -103,7 +106,10 @@ export class Fleet {
     return this.observer.status.deleted;
   }
 
-  /** Waits until all clients watch and are registered. A timeout only warns, so that an overloaded fleet is measured too. */
+  /**
+   * Waits until all clients watch and are registered. A timeout only warns, so that an overloaded fleet is
+   * measured too.
+   */
   async settle(timeoutMs = SETTLE_TIMEOUT_MS) {
     const watching = () => this.#sum((status) => status.watching);
     const registered = () => this.observer.status.registered;
@@ -114,8 +120,9 @@ export class Fleet {
   }
 
   /**
-   * Changes the shared key. Returns the times from `since` until the write was acknowledged and until every client had
-   * received it. Each is `timeoutMs` if that did not happen in time; `missed` then counts the remaining clients.
+   * Changes the shared key. Returns the times from `since` until the write was acknowledged and until every
+   * client had received it. Each is `timeoutMs` if that did not happen in time; `missed` then counts the
+   * remaining clients.
    * @param {number} since see `epochMs` @param {number} timeoutMs
    */
   async change(since, timeoutMs) {
@@ -160,7 +167,10 @@ class FleetProcess {
     return Number(this.#child.pid);
   }
 
-  /** The newest status. Throws if the process has exited, because its counts would look like those of a healthy fleet. */
+  /**
+   * The newest status. Throws if the process has exited, because its counts would look like those of a
+   * healthy fleet.
+   */
   get status() {
     const exit = this.#child.exitCode ?? this.#child.signalCode;
     if (exit !== null) throw new Error(`a process of the fleet exited with ${exit}`);
@@ -178,7 +188,11 @@ class FleetProcess {
   }
 }
 
-/** Returns whether the condition held in time. Unlike `waitFor`, it passes errors on. @param {() => boolean} isMet @param {number} timeoutMs */
+/**
+ * Returns whether the condition held in time. Unlike `waitFor`, it passes errors on.
+ * @param {() => boolean} isMet
+ * @param {number} timeoutMs
+ */
 async function until(isMet, timeoutMs) {
   const deadline = performance.now() + timeoutMs;
   while (!isMet() && performance.now() < deadline) await sleep(POLL_MS);

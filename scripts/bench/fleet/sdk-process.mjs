@@ -55,7 +55,10 @@ async function runClient(startMs, index) {
   await Promise.all([registered, watchChanges(db)]);
 }
 
-/** Like etcd's client, does not wait for the connection, so that a slow start causes no second set of handshakes. */
+/**
+ * Like etcd's client, does not wait for the connection, so that a slow start causes no second set of
+ * handshakes.
+ */
 function connectToAll() {
   return connect(`quorate://${targets.join(',')}`, { tls, lazy: true });
 }
@@ -91,8 +94,9 @@ async function watchRegistrations() {
 }
 
 /**
- * Sends each change to one node after another until it is acknowledged, so that the SDK's failure detection does not
- * delay it. The number of a change is the key's version, so only one attempt succeeds and causes events.
+ * Sends each change to one node after another until it is acknowledged, so that the SDK's failure detection
+ * does not delay it. The number of a change is the key's version, so only one attempt succeeds and causes
+ * events.
  */
 async function writeChanges() {
   const options = { tls, lazy: true, discover: false, sessions: false, timeoutMs: WRITE_TIMEOUT_MS };

@@ -1,4 +1,7 @@
-/** Measures the footprint of one node whose few keys were overwritten many times: after a burst, and at steady state. */
+/**
+ * Measures the footprint of one node whose few keys were overwritten many times: after a burst, and at steady
+ * state.
+ */
 import { cp, rename, rm, stat } from 'node:fs/promises';
 
 import { etcdGenerator } from '../contenders/etcd.mjs';
@@ -30,8 +33,8 @@ export async function agedStore(trial) {
 
   await put(trial, node, { keySpace: KEYS, count: Math.ceil(BURST_PUTS * scale) });
   await put(trial, node, { firstKey: BURST_LAST_KEY, count: 1, outstanding: 1 });
-  // A restart now would release memory before the quiet phase, so it is timed later, on a copy. The copy precedes
-  // the backup, whose snapshot would shorten the replay.
+  // A restart now would release memory before the quiet phase, so it is timed later, on a copy. The copy
+  // precedes the backup, whose snapshot would shorten the replay.
   const burstDir = `${node.dataDir}.burst`;
   process.kill(node.pid, 'SIGSTOP');
   await cp(node.dataDir, burstDir, { recursive: true }).finally(() => process.kill(node.pid, 'SIGCONT'));
@@ -60,7 +63,12 @@ export async function agedStore(trial) {
   };
 }
 
-/** Returns no figures for a contender that compacts by default. @param {Trial} trial @param {Server} node @returns {Promise<Figures>} */
+/**
+ * Returns no figures for a contender that compacts by default.
+ * @param {Trial} trial
+ * @param {Server} node
+ * @returns {Promise<Figures>}
+ */
 async function afterCompaction(trial, node) {
   if (trial.instance.compact === undefined) return {};
   await trial.instance.compact(node, Math.ceil(RETAINED_REVISIONS * trial.scale));
@@ -86,7 +94,11 @@ async function put({ contender, generator, instance }, node, order) {
   if (result.failed > 0) throw new Error(`${result.failed} puts failed`);
 }
 
-/** Saves the backup last, because that can change the other figures. @param {Trial} trial @param {Server} node */
+/**
+ * Saves the backup last, because that can change the other figures.
+ * @param {Trial} trial
+ * @param {Server} node
+ */
 async function footprint({ instance: { backups } }, node) {
   if (backups === undefined) throw new Error('this contender has no backups');
   const sizes = { anonymousMib: anonymousRssMib(node.pid), diskMib: await diskMib(node.dataDir) };
@@ -97,7 +109,12 @@ async function footprint({ instance: { backups } }, node) {
   return { ...sizes, backupMib: size / MIB };
 }
 
-/** Times the start of a killed node, until it is the leader and has `key`. @param {Trial} trial @param {Server} node @param {string} key */
+/**
+ * Times the start of a killed node, until it is the leader and has `key`.
+ * @param {Trial} trial
+ * @param {Server} node
+ * @param {string} key
+ */
 async function restart({ instance }, node, key) {
   const before = { ...readCpu([], process.pid), servers: [0] };
   const startedAtMs = performance.now();

@@ -1,4 +1,6 @@
-/** Kills a follower, writes 100,000 puts and starts it again. Measures the time until it has the last of them. */
+/**
+ * Kills a follower, writes 100,000 puts and starts it again. Measures the time until it has the last of them.
+ */
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
@@ -23,7 +25,8 @@ export async function catchUp({ contender, name, instance, scale }) {
 }
 
 /**
- * @param {import('../contenders/list.mjs').Instance} instance @param {import('../contenders/list.mjs').Server} server
+ * @param {import('../contenders/list.mjs').Instance} instance
+ * @param {import('../contenders/list.mjs').Server} server
  * @param {string} key
  */
 export async function startAndAwaitKey(instance, server, key) {

@@ -1,6 +1,7 @@
 /**
- * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, then frozen, and
- * finally stopped gracefully. Only the frozen leader keeps its connections open, as after a power failure.
+ * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, then
+ * frozen, and finally stopped gracefully. Only the frozen leader keeps its connections open, as after a power
+ * failure.
  */
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { epochMs, generate } from '../generator.mjs';
@@ -11,7 +12,8 @@ import { keyOf } from '../keys.mjs';
  * @typedef {object} Fault
  * @property {(leader: Server) => Promise<unknown>} inject
  * @property {(leader: Server) => void} repair
- * @property {number} firstKey differs between the faults, so that a node has a key only after it has caught up
+ * @property {number} firstKey differs between the faults, so that a node has a key only after it has caught
+ *   up
  */
 
 const PER_SECOND = 200;
@@ -37,7 +39,8 @@ export async function failover(trial) {
 }
 
 /**
- * Returns the time from a fault until the first later put is acknowledged. Waits until the node has caught up again.
+ * Returns the time from a fault until the first later put is acknowledged. Waits until the node has caught up
+ * again.
  * @param {import('../workloads.mjs').Trial} trial
  * @param {Fault} fault
  */
@@ -57,7 +60,10 @@ async function afterFault(trial, { inject, repair, firstKey }) {
   return ack.answeredAt - failedAt;
 }
 
-/** Returns the longest time without a response after the signal. @param {import('../workloads.mjs').Trial} trial */
+/**
+ * Returns the longest time without a response after the signal.
+ * @param {import('../workloads.mjs').Trial} trial
+ */
 async function afterStop(trial) {
   const { leader, writer } = await begin(trial, FIRST_KEY_OF_STOP);
   const stoppedAt = epochMs();

@@ -1,6 +1,6 @@
 /**
- * Writes a million new keys in ten parts. Compares the speed of the last part with the first, and measures memory and
- * disk.
+ * Writes a million new keys in ten parts. Compares the speed of the last part with the first, and measures
+ * memory and disk.
  */
 import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';

@@ -21,13 +21,19 @@ export async function idle({ instance }) {
   };
 }
 
-/** The same for a cluster that has just started, with the cost of that start. @type {import('../workloads.mjs').Workload['run']} */
+/**
+ * The same for a cluster that has just started, with the cost of that start.
+ * @type {import('../workloads.mjs').Workload['run']}
+ */
 export async function idleAfterStart(trial) {
   const startCpuMs = exactCpuMs(trial.instance.servers.map((server) => server.pid));
   return { startCpuMs, ...(await idle(trial)) };
 }
 
-/** Counts the bytes written during one lease's time, and scales them to a day. @type {import('../workloads.mjs').Workload['run']} */
+/**
+ * Counts the bytes written during one lease's time, and scales them to a day.
+ * @type {import('../workloads.mjs').Workload['run']}
+ */
 export async function idleWithLease({ instance }) {
   if (instance.keepLease === undefined) throw new Error('this contender has no leases');
   const pids = instance.servers.map((server) => server.pid);

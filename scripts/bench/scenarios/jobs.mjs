@@ -49,8 +49,9 @@ export function jobs({ clients, concurrency }) {
 }
 
 /**
- * Counts the reads and writes that the nodes answer for each job, including its push and the renewals of leases. Each
- * worker has a client of its own. A count needs no compiled code, so the warm-up only lets the workers start.
+ * Counts the reads and writes that the nodes answer for each job, including its push and the renewals of
+ * leases. Each worker has a client of its own. A count needs no compiled code, so the warm-up only lets the
+ * workers start.
  * @param {Trial} trial @returns {Promise<Figures>}
  */
 export function idleWorkers(trial) {
@@ -79,8 +80,8 @@ export function idleWorkers(trial) {
 }
 
 /**
- * Fills the queue, lets the clients empty it, and returns the jobs a second. The time includes the start and the end
- * of the workers, but not the pushes.
+ * Fills the queue, lets the clients empty it, and returns the jobs a second. The time includes the start and
+ * the end of the workers, but not the pushes.
  * @param {readonly Db[]} dbs @param {number} concurrency @param {number} count
  */
 async function drain(dbs, concurrency, count) {
@@ -104,7 +105,11 @@ async function drain(dbs, concurrency, count) {
   return (1_000 * count) / elapsedMs;
 }
 
-/** @param {readonly Db[]} dbs @param {() => void} handle @param {{ concurrency: number, signal: AbortSignal }} options */
+/**
+ * @param {readonly Db[]} dbs
+ * @param {() => void} handle
+ * @param {{ concurrency: number, signal: AbortSignal }} options
+ */
 async function work(dbs, handle, { concurrency, signal }) {
   // Node.js warns about more than ten listeners of one signal.
   await Promise.all(

@@ -8,7 +8,10 @@ import { startAndAwaitKey } from './catch-up.mjs';
 const TXNS_IN_FLIGHT = 8;
 const MIB = 2 ** 20;
 
-/** @param {{ keys: number, valueBytes: number }} size @returns {import('../workloads.mjs').Workload['run']} */
+/**
+ * @param {{ keys: number, valueBytes: number }} size
+ * @returns {import('../workloads.mjs').Workload['run']}
+ */
 export function largeStore({ keys, valueBytes }) {
   return async ({ contender, generator, instance, scale }) => {
     const { backups } = instance;

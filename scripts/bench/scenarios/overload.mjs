@@ -5,7 +5,10 @@ import { peakRssMib } from '../processes.mjs';
 const WARM_UP_MS = 4_000;
 const TIMES = 5;
 const TIMEOUT_MS = 1_000;
-/** The throughput of a new cluster is below its peak, and the comparison would be with a value that is too low. */
+/**
+ * The throughput of a new cluster is below its peak, and the comparison would be with a value that is too
+ * low.
+ */
 const FIRST_LOAD_MS = 10_000;
 /** Long enough for growing queues to become visible. */
 const OVERLOAD_MS = 60_000;

@@ -1,10 +1,11 @@
 /**
- * What a fleet of quiet clients costs, and how soon a change reaches all of them: without a fault, after a SIGSTOP of the
- * leader, and after a SIGKILL of the next leader.
+ * What a fleet of quiet clients costs, and how soon a change reaches all of them: without a fault, after a
+ * SIGSTOP of the leader, and after a SIGKILL of the next leader.
  * @typedef {import('../contenders/list.mjs').Server} Server
  * @typedef {import('../contenders/list.mjs').Instance} Instance
  * @typedef {{ name: 'steady' | 'change' | 'freeze' | 'kill', leader: Server }} Phase
- * @typedef {<T>(phase: Phase, measure: () => Promise<T>) => Promise<T>} AroundPhase runs `measure`, for example under a profiler
+ * @typedef {<T>(phase: Phase, measure: () => Promise<T>) => Promise<T>} AroundPhase runs `measure`, for
+ *   example under a profiler
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -35,7 +36,8 @@ export function quietFleet(clients) {
 
 /**
  * Also logs each phase, because the figures give only the totals of losses and deletions.
- * @param {Fleet} fleet @param {Pick<import('../workloads.mjs').Trial, 'instance' | 'warmupMs' | 'measureMs'>} trial
+ * @param {Fleet} fleet
+ * @param {Pick<import('../workloads.mjs').Trial, 'instance' | 'warmupMs' | 'measureMs'>} trial
  * @param {AroundPhase} [around] @returns {Promise<import('../workloads.mjs').Figures>}
  */
 export async function measureFleet(

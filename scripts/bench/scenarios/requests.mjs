@@ -1,6 +1,6 @@
 /**
- * A closed loop against the leader, or against all nodes for local reads: the best case for each contender. Some
- * workloads use the followers instead.
+ * A closed loop against the leader, or against all nodes for local reads: the best case for each contender.
+ * Some workloads use the followers instead.
  */
 import { EARLY_MS } from '../generator.mjs';
 import { peakRssMib, resetPeakRss } from '../processes.mjs';
@@ -53,7 +53,8 @@ function heard({ seconds, done, events, delayP50Ms, delayP99Ms }, watchers) {
 
 /**
  * The largest memory of the servers.
- * @param {readonly import('../contenders/list.mjs').Server[]} servers @param {'leaderRssMib' | 'followerRssMib'} figure
+ * @param {readonly import('../contenders/list.mjs').Server[]} servers
+ * @param {'leaderRssMib' | 'followerRssMib'} figure
  * @param {import('../contenders/list.mjs').Instance} instance
  */
 export function rssOf(servers, figure, instance) {

@@ -1,6 +1,7 @@
 /**
- * Delays every fsync of the leader, while a client that knows all nodes sends puts at a fixed rate. A client that waited
- * for each response would send fewer puts while they are slow, which would hide them from the median.
+ * Delays every fsync of the leader, while a client that knows all nodes sends puts at a fixed rate. A client
+ * that waited for each response would send fewer puts while they are slow, which would hide them from the
+ * median.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -12,7 +13,9 @@ const PER_SECOND = 30;
 const TIMEOUT_MS = 10_000;
 const HEALTHY_SECONDS = 5;
 const SLOW_SECONDS = 20;
-/** Latency has recovered when the median of this many consecutive seconds is at most twice the healthy one. */
+/**
+ * Latency has recovered when the median of this many consecutive seconds is at most twice the healthy one.
+ */
 const RECOVERED_SECONDS = 3;
 const FINAL_SECONDS = 5;
 
@@ -63,7 +66,8 @@ function firstRecoveredSecond(seconds, limitMs) {
 }
 
 /**
- * Returns the latencies of the puts that began in a window. A put that was not acknowledged counts as the timeout.
+ * Returns the latencies of the puts that began in a window. A put that was not acknowledged counts as the
+ * timeout.
  * @param {readonly import('../generator.mjs').Ack[]} acks @param {number} fromMs @param {number} seconds
  */
 function latenciesMs(acks, fromMs, seconds) {

@@ -40,7 +40,11 @@ export function putsDuringTransfers(trial) {
   });
 }
 
-/** @param {import('../workloads.mjs').Trial} trial @param {import('quorate').Db} db @param {() => number} countPuts */
+/**
+ * @param {import('../workloads.mjs').Trial} trial
+ * @param {import('quorate').Db} db
+ * @param {() => number} countPuts
+ */
 async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
   const { backups, servers } = instance;
   const leader = await instance.leader();

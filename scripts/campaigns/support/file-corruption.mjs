@@ -1,4 +1,7 @@
-/** Corrupts one file of a real data directory, and checks the outcome when it is opened again. Uses the real LevelDB. */
+/**
+ * Corrupts one file of a real data directory, and checks the outcome when it is opened again. Uses the real
+ * LevelDB.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -6,15 +9,19 @@ import path from 'node:path';
 /**
  * @typedef {import('../../../src/storage/index.ts').LogStore} LogStore
  * @typedef {import('../../../src/raft/contract/entry.ts').Entry} Entry
- * @typedef {{ readonly writes: number, readonly digests: ReadonlyMap<number, string>, readonly snapshots: ReadonlyMap<string, string> }} Found
+ * @typedef {{ readonly writes: number, readonly digests: ReadonlyMap<number, string>, readonly snapshots:
+ *   ReadonlyMap<string, string> }} Found
  * @typedef {(count: number) => number} Draw below `count`
- * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void> }} Corruption
+ * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw)
+ *   => Promise<void> }} Corruption
  */
 
 /** @template T @param {string} name @returns {Promise<T>} */
 const built = async (name) => await import(new URL(`../../../dist/${name}`, import.meta.url).href);
 
-/** The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss. */
+/**
+ * The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss.
+ */
 const WINDOW_WRITES = 2;
 const REJECTIONS = ['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'];
 
@@ -30,9 +37,10 @@ const CORRUPTIONS = [
 ];
 
 /**
- * Applies each corruption to a fresh copy, and returns how often each outcome occurred. An outcome that begins with WRONG
- * violates a guarantee.
- * @param {{ readonly dir: string, readonly id: string, readonly isClosed: boolean, readonly times: number, readonly seed: string }} plan
+ * Applies each corruption to a fresh copy, and returns how often each outcome occurred. An outcome that
+ * begins with WRONG violates a guarantee.
+ * @param {{ readonly dir: string, readonly id: string, readonly isClosed: boolean, readonly times: number,
+ *   readonly seed: string }} plan
  * @returns {Promise<ReadonlyMap<string, number>>}
  */
 export async function corruptFiles({ dir, id, isClosed, times, seed }) {
@@ -58,7 +66,13 @@ export async function corruptFiles({ dir, id, isClosed, times, seed }) {
   return outcomes;
 }
 
-/** @param {string} copy @param {string} id @param {Found} before @param {number} maxLost @returns {Promise<string>} */
+/**
+ * @param {string} copy
+ * @param {string} id
+ * @param {Found} before
+ * @param {number} maxLost
+ * @returns {Promise<string>}
+ */
 async function classify(copy, id, before, maxLost) {
   /** @type {typeof import('../../../src/wire/errors.ts')} */
   const { QuorateError } = await built('wire/errors.js');
@@ -145,7 +159,11 @@ async function swap(file, others, draw) {
   await rename(`${file}.aside`, other);
 }
 
-/** All files except LevelDB's lock and its info log. @param {string} dir @returns {Promise<readonly string[]>} */
+/**
+ * All files except LevelDB's lock and its info log.
+ * @param {string} dir
+ * @returns {Promise<readonly string[]>}
+ */
 async function filesIn(dir) {
   const found = await readdir(dir, { recursive: true, withFileTypes: true });
   return found

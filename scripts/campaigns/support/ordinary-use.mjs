@@ -18,7 +18,8 @@ const RUN = 'test/support/soak/ordinary';
 
 /**
  * Returns the exit code.
- * @param {Omit<import('../../../test/support/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>} options
+ * @param {Omit<import('../../../test/support/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>}
+ *   options
  * @returns {Promise<number>}
  */
 export async function runOrdinaryUse(options) {
@@ -45,7 +46,10 @@ export async function runOrdinaryUse(options) {
   }
 }
 
-/** Nodes restart for hours, so they use a copy that a build or a checkout does not change. @param {string} copy */
+/**
+ * Nodes restart for hours, so they use a copy that a build or a checkout does not change.
+ * @param {string} copy
+ */
 async function copyProject(copy) {
   for (const name of ['package.json', 'dist', 'src', 'test/support', 'examples/stores']) {
     await cp(path.join(ROOT, name), path.join(copy, name), {

@@ -13,8 +13,8 @@ const WAIT_TIMEOUT_MS = 60_000;
 const VALUE = 'x'.repeat(400);
 
 /**
- * Provides two data directories of a node, one after a kill under load and one after a later stop. They are deleted
- * afterwards.
+ * Provides two data directories of a node, one after a kill under load and one after a later stop. They are
+ * deleted afterwards.
  * @param {(directories: readonly LeftDirectory[]) => Promise<void>} use
  */
 export async function withTwoDirectories(use) {

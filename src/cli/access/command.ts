@@ -1,4 +1,6 @@
-/** Defines `access`, which shows and changes the users, roles, tokens and revoked certificates of a cluster. */
+/**
+ * Defines `access`, which shows and changes the users, roles, tokens and revoked certificates of a cluster.
+ */
 import { type Command, Option } from 'commander';
 
 import { UNITS } from '../../base/units.ts';

@@ -1,4 +1,6 @@
-/** The commands of `quorate access` for passwords, tokens and certificates. Only hashes leave this process. */
+/**
+ * The commands of `quorate access` for passwords, tokens and certificates. Only hashes leave this process.
+ */
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';

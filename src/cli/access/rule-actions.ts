@@ -74,7 +74,10 @@ export async function checkRules(out: Output, io: Io, file: string): Promise<voi
   );
 }
 
-/** Prints whether the user has a permission, such as `['read', 'config/*']`, in the cluster or by the rules in `file`. */
+/**
+ * Prints whether the user has a permission, such as `['read', 'config/*']`, in the cluster or by the rules in
+ * `file`.
+ */
 export async function checkPermission(
   context: AccessContext,
   user: string,
@@ -153,7 +156,10 @@ export function requireName(text: string): string {
   return name;
 }
 
-/** Quotes a key that contains spaces, as the rule syntax requires. The shell has removed the user's own quotes. */
+/**
+ * Quotes a key that contains spaces, as the rule syntax requires. The shell has removed the user's own
+ * quotes.
+ */
 function quoteKey(word: string): string {
   if (!/\s/u.test(word) || word.startsWith('"')) return word;
   return word.endsWith('*') ? `${JSON.stringify(word.slice(0, -1))}*` : JSON.stringify(word);

@@ -1,4 +1,7 @@
-/** The action of `bench`: a closed loop, in which each of several workers sends its next request after the previous response. */
+/**
+ * The action of `bench`: a closed loop, in which each of several workers sends its next request after the
+ * previous response.
+ */
 import { randomBytes } from 'node:crypto';
 import { createHistogram } from 'node:perf_hooks';
 
@@ -120,7 +123,10 @@ async function measure(
   };
 }
 
-/** Calls `step` with 0, 1, 2, … while `shouldContinue`. After a failure, it waits for the running steps and then rejects. */
+/**
+ * Calls `step` with 0, 1, 2, … while `shouldContinue`. After a failure, it waits for the running steps and
+ * then rejects.
+ */
 async function inParallel(
   workers: number,
   shouldContinue: (index: number) => boolean,

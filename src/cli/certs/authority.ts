@@ -1,6 +1,6 @@
 /**
- * Loads or creates the certificate authority (CA) in the output directory of `quorate certs`. An existing CA may come from
- * an earlier run, or may have been put there by the operator.
+ * Loads or creates the certificate authority (CA) in the output directory of `quorate certs`. An existing CA
+ * may come from an earlier run, or may have been put there by the operator.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
@@ -25,8 +25,8 @@ export interface CertificateAuthority extends CertificateWithKey {
 }
 
 /**
- * Returns the CA in the directory, and creates one if there is none. Rejects with INVALID_ARGUMENT if the existing one
- * cannot be used.
+ * Returns the CA in the directory, and creates one if there is none. Rejects with INVALID_ARGUMENT if the
+ * existing one cannot be used.
  */
 export async function loadOrCreateAuthority(dir: string, now: number): Promise<CertificateAuthority> {
   return (await readAuthority(dir, now)) ?? (await createAuthority(dir, now));

@@ -1,7 +1,7 @@
 /**
  * Creates certificates (RFC 5280) for the nodes and clients of one cluster. Node.js can sign data and parse
- * certificates, but has no API to create a certificate. Keys use the curve P-256, which all TLS versions support. A
- * handshake with P-256 is ten times faster than with RSA.
+ * certificates, but has no API to create a certificate. Keys use the curve P-256, which all TLS versions
+ * support. A handshake with P-256 is ten times faster than with RSA.
  */
 
 import type { KeyObject } from 'node:crypto';
@@ -29,7 +29,9 @@ export interface CertificateSubject {
   readonly expiresAt: number;
 }
 
-/** A new certificate becomes valid this long before it is created, so that hosts with a slow clock accept it. */
+/**
+ * A new certificate becomes valid this long before it is created, so that hosts with a slow clock accept it.
+ */
 const BACKDATE_MS = 60 * 60 * 1_000;
 
 const COMMON_NAME = '2.5.4.3';
@@ -42,8 +44,8 @@ const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
 };
 
 /**
- * Creates a certificate that is signed by the CA `by`. Without `by`, the certificate is self-signed. Throws if the type
- * of the signing key is not in `SIGNATURES`.
+ * Creates a certificate that is signed by the CA `by`. Without `by`, the certificate is self-signed. Throws
+ * if the type of the signing key is not in `SIGNATURES`.
  */
 export function issueCertificate(
   subject: CertificateSubject,
@@ -83,7 +85,9 @@ export function issueCertificate(
   return { key, certificate: new X509Certificate(toDer(certificate)) };
 }
 
-/** Whether the certificate may be used by a TLS server. True for a node's certificate, false for a client's. */
+/**
+ * Whether the certificate may be used by a TLS server. True for a node's certificate, false for a client's.
+ */
 export function isServerCertificate({ keyUsage }: X509Certificate): boolean {
   // Despite its declared type, `keyUsage` is undefined if the certificate has no extended key usage.
   const uses: readonly string[] | undefined = keyUsage;
@@ -136,7 +140,10 @@ function keyIdOf({ extensions: list }: x509.TBSCertificate): OctetString | null 
   return found === undefined ? null : AsnConvert.parse(found.extnValue, OctetString);
 }
 
-/** Rewrites an IPv6 address such as `::ffff:1.2.3.4` as hex groups only, because the X.509 library needs that form. */
+/**
+ * Rewrites an IPv6 address such as `::ffff:1.2.3.4` as hex groups only, because the X.509 library needs that
+ * form.
+ */
 function normalizeIp(host: string): string {
   return isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host;
 }

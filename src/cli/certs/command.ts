@@ -7,7 +7,10 @@ import { applyEnvVariables, parseDirectoryPath, quantityParser } from '../comman
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
-/** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
+/**
+ * Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for
+ * longer.
+ */
 const MAX_DAYS = 825;
 
 function parseDays(text: string): number {

@@ -20,7 +20,10 @@ export async function listDirectories(output: string): Promise<readonly string[]
   return entries.flatMap((entry) => (entry.isDirectory() ? entry.name : [])).toSorted();
 }
 
-/** Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new file. */
+/**
+ * Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new
+ * file.
+ */
 export async function writeAtomically(
   file: string,
   text: string,
@@ -29,8 +32,8 @@ export async function writeAtomically(
   const tempPath = `${file}.new`;
   try {
     await writeFile(tempPath, text, { mode });
-    // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary file may be
-    // left over from an earlier run.
+    // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary
+    // file may be left over from an earlier run.
     await chmod(tempPath, mode);
     await rename(tempPath, file);
   } catch (cause) {

@@ -1,4 +1,7 @@
-/** `certs`: creates a directory for each node and client, with its certificate, its key and the CA certificate. */
+/**
+ * `certs`: creates a directory for each node and client, with its certificate, its key and the CA
+ * certificate.
+ */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -14,7 +17,10 @@ import { writeServiceFiles } from './service-files.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
-/** Issues a certificate for each node and client. An existing CA is reused, so a second run renews the certificates. */
+/**
+ * Issues a certificate for each node and client. An existing CA is reused, so a second run renews the
+ * certificates.
+ */
 export async function issueCertificates(out: Output, flags: CertsFlags): Promise<void> {
   const { dir: output } = flags;
   // A renewal reads no settings, so a mistake in them cannot delay it.
@@ -22,7 +28,8 @@ export async function issueCertificates(out: Output, flags: CertsFlags): Promise
   const isAddingNodes = nodes.length > 0 && flags.peers !== undefined && flags.cluster === undefined;
   const owners = await resolveCertificateOwners(isAddingNodes ? { clients: '', ...flags } : flags);
   const now = Date.now();
-  // Only `--peers` creates a CA. Otherwise a misspelled directory would yield certificates that no node trusts.
+  // Only `--peers` creates a CA. Otherwise a misspelled directory would yield certificates that no node
+  // trusts.
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
   // A certificate must not outlive the CA that signed it.
   const expiresAt = Math.min(now + flags.days * DAY_MS, authority.expiresAt);

@@ -1,4 +1,7 @@
-/** Decides what `node.json` of each node contains. The directories that have this file are the members of the cluster. */
+/**
+ * Decides what `node.json` of each node contains. The directories that have this file are the members of the
+ * cluster.
+ */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -33,8 +36,8 @@ interface ExistingNode {
 }
 
 /**
- * Returns all members, or none if the directory is only for certificates. `--peers` adds members or changes their
- * addresses, and all other settings stay. Changes no file.
+ * Returns all members, or none if the directory is only for certificates. `--peers` adds members or changes
+ * their addresses, and all other settings stay. Changes no file.
  */
 export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode[]> {
   const existing = await readNodes(flags.dir);

@@ -72,7 +72,8 @@ function parseOwners({ peers: members, clients }: CertsFlags, more: readonly str
 
 /**
  * Adds the certificate that the owner has now. Throws if a node's certificate would be replaced by a client
- * certificate, or the reverse: a node cannot start with a client certificate, and is not accepted as a client.
+ * certificate, or the reverse: a node cannot start with a client certificate, and is not accepted as a
+ * client.
  */
 async function withPrevious(output: string, owner: CertificateOwner): Promise<CertificateOwner> {
   const previous = await readPrevious(output, owner.name);

@@ -1,6 +1,7 @@
 /**
  * `issued.txt` next to the CA records the serial number of each certificate that the CA has issued. A renewal
- * overwrites a certificate's file but leaves it valid, so only this record makes it possible to revoke all certificates of a name.
+ * overwrites a certificate's file but leaves it valid, so only this record makes it possible to revoke all
+ * certificates of a name.
  */
 import type { X509Certificate } from 'node:crypto';
 import path from 'node:path';

@@ -1,4 +1,6 @@
-/** Writes what the hosts need besides certificates: settings, and the units and scripts of cluster/systemd. */
+/**
+ * Writes what the hosts need besides certificates: settings, and the units and scripts of cluster/systemd.
+ */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';

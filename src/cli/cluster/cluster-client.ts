@@ -10,7 +10,10 @@ import { fetchClusterReport } from './fetch-status.ts';
 import { eligibleEndpoints } from './follow-cluster.ts';
 import { createRequestSender } from './node-client.ts';
 
-/** Returns a client that chooses its nodes. A `recent` report serves for its first choice, which saves the requests. */
+/**
+ * Returns a client that chooses its nodes. A `recent` report serves for its first choice, which saves the
+ * requests.
+ */
 export function clusterClient(
   { connection, timeoutMs }: RequestContext,
   recent?: ClusterReport,

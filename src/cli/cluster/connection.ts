@@ -21,7 +21,10 @@ export interface RequestContext {
   readonly timeoutMs: number;
 }
 
-/** Returns settings whose requests reuse their connections. An idle connection does not keep the process alive. */
+/**
+ * Returns settings whose requests reuse their connections. An idle connection does not keep the process
+ * alive.
+ */
 export function withKeepAlive(connection: ConnectionSettings): ConnectionSettings {
   return { ...connection, agent: new (isSecure(connection) ? SecureAgent : Agent)({ keepAlive: true }) };
 }

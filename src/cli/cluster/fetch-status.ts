@@ -36,8 +36,8 @@ export async function fetchNodeStatus(
   } catch (error) {
     if (!QuorateError.is(error)) throw error;
     const rejection = requestFailureKind(error) === null ? error : null;
-    // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs. An error
-    // with a cause comes from this side of the connection.
+    // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs. An
+    // error with a cause comes from this side of the connection.
     const isDenied = error.cause === undefined && ACCESS_DENIED_CODES.has(error.code);
     const isRunning = isDenied || rejection?.code === 'PROTOCOL_MISMATCH';
     const isUntrusted = !isDenied && rejection?.code === 'UNAUTHENTICATED';
@@ -63,11 +63,13 @@ function describeError(error: QuorateError): string {
 }
 
 /**
- * Requests the status from the given endpoints, and then from all members that those nodes list. `nodeIdsByAddress`
- * maps client addresses to node ids, so that the report can name a node that does not respond.
+ * Requests the status from the given endpoints, and then from all members that those nodes list.
+ * `nodeIdsByAddress` maps client addresses to node ids, so that the report can name a node that does not
+ * respond.
  *
- * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
- * cluster at the address of a member counts as not responding, and so does one of a cluster that a recovery has replaced.
+ * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of
+ * another cluster at the address of a member counts as not responding, and so does one of a cluster that a
+ * recovery has replaced.
  */
 export async function fetchClusterReport(
   connection: ConnectionSettings,
@@ -78,7 +80,10 @@ export async function fetchClusterReport(
   return buildSingleClusterReport(connection, responses, nodeIdsByAddress);
 }
 
-/** Turns the responses of replaced clusters into failures. Their recovered clusters have responded too, or are `known`. */
+/**
+ * Turns the responses of replaced clusters into failures. Their recovered clusters have responded too, or are
+ * `known`.
+ */
 export function excludeSuperseded(
   responses: readonly StatusResult[],
   known: readonly Lineage[],
@@ -118,8 +123,8 @@ export function buildSingleClusterReport(
 }
 
 /**
- * Like `fetchClusterReport`, but reports every node that responds, even if they belong to several clusters. Each node also
- * checks its next start now.
+ * Like `fetchClusterReport`, but reports every node that responds, even if they belong to several clusters.
+ * Each node also checks its next start now.
  */
 export async function fetchFullClusterReport(
   connection: ConnectionSettings,
@@ -132,9 +137,9 @@ export async function fetchFullClusterReport(
 }
 
 /**
- * Adds the status of members that are reachable only through another node, as with a port-forward, or at their last known
- * address, as across a partition. A member that is one of the given endpoints, or that rejected the request, stays a
- * failure because applications would get the same error.
+ * Adds the status of members that are reachable only through another node, as with a port-forward, or at
+ * their last known address, as across a partition. A member that is one of the given endpoints, or that
+ * rejected the request, stays a failure because applications would get the same error.
  */
 export async function withIndirectStatuses(
   connection: ConnectionSettings,
@@ -154,7 +159,8 @@ export async function withIndirectStatuses(
     return node.client !== '' || listEndpoints(connection).includes(address ?? '') ? undefined : address;
   };
   if (report.nodes.every((node) => (relayFor(node) ?? lastAddressOf(node)) === undefined)) return report;
-  // Reachable nodes are queried again. Their status may be a full timeout old, which would look like replication lag.
+  // Reachable nodes are queried again. Their status may be a full timeout old, which would look like
+  // replication lag.
   const query = async (node: NodeReport): Promise<NodeReport> => {
     const relayedBy = relayFor(node);
     const client = lastAddressOf(node) ?? node.client;
@@ -206,8 +212,8 @@ export async function fetchAllStatuses(
     next = named.filter((client) => client !== '' && !asked.has(client));
   }
   const results = [...asked.values()];
-  // If a node has responded although its own certificate is not trusted, a proxy terminates TLS. The members' own
-  // addresses then count as unreachable, so that their statuses are relayed.
+  // If a node has responded although its own certificate is not trusted, a proxy terminates TLS. The members'
+  // own addresses then count as unreachable, so that their statuses are relayed.
   const isBehindProxy = results.some(({ status }) => {
     const own = status?.members.find(({ id }) => id === status.id);
     return asked.get(own?.client ?? '')?.isUntrusted === true;
@@ -216,8 +222,8 @@ export async function fetchAllStatuses(
 }
 
 /**
- * Combines the responses into a report with one entry for each node. Throws if no node responded. If every member
- * responded at some address, the addresses that did not respond are left out of the report.
+ * Combines the responses into a report with one entry for each node. Throws if no node responded. If every
+ * member responded at some address, the addresses that did not respond are left out of the report.
  */
 export function buildReport(
   responses: readonly StatusResult[],
@@ -247,8 +253,8 @@ export function buildReport(
 }
 
 /**
- * Returns the nodes that responded. A node that responded at two addresses is listed once, with the one that it
- * advertises: the other may be that of a load balancer, which sends the next request to another node.
+ * Returns the nodes that responded. A node that responded at two addresses is listed once, with the one that
+ * it advertises: the other may be that of a load balancer, which sends the next request to another node.
  */
 function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[] {
   const nodes = new Map<string, NodeReport>();
@@ -264,8 +270,8 @@ function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[
 }
 
 /**
- * Finds a second process that responds as `node`. Returns the one that has the peer address which the other nodes know,
- * with the client address of the other one.
+ * Finds a second process that responds as `node`. Returns the one that has the peer address which the other
+ * nodes know, with the client address of the other one.
  */
 function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeReport {
   const { id } = node;
@@ -286,8 +292,8 @@ function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeRep
 }
 
 /**
- * Returns a report for each member that did not respond. A report may lack the member's client address, because only the
- * nodes that are connected to a member know that address.
+ * Returns a report for each member that did not respond. A report may lack the member's client address,
+ * because only the nodes that are connected to a member know that address.
  */
 function buildMissingMemberReports(
   up: readonly NodeReport[],
@@ -304,8 +310,8 @@ function buildMissingMemberReports(
   const others = unresponsive.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = unresponsive.find(({ client }) => known.get(client) === id);
-    // If exactly one member did not respond, and exactly one unidentified address did not respond, assume that the
-    // address belongs to that member.
+    // If exactly one member did not respond, and exactly one unidentified address did not respond, assume
+    // that the address belongs to that member.
     const found = home ?? (ids.length === 1 && others.length === 1 ? others[0] : undefined);
     if (found !== undefined) return { ...found, id };
     const tried = others.map(({ client, error }) => `${client} ${error}`).join(', ');

@@ -1,4 +1,7 @@
-/** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
+/**
+ * Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK
+ * (wire/names/lineage.ts).
+ */
 import { SEED_TIMEOUT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import { compareLineage, findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
@@ -14,12 +17,18 @@ import {
 
 const MAX_KNOWN_CLUSTERS = 64;
 
-/** Builds cluster reports for a long-running command. It remembers the clusters and the members that it has seen. */
+/**
+ * Builds cluster reports for a long-running command. It remembers the clusters and the members that it has
+ * seen.
+ */
 export class ClusterReportPoller {
   readonly #connection: ConnectionSettings;
   /** The cluster of the latest report is the last. */
   #known: readonly Lineage[];
-  /** The client address of each member. Nodes forget the address of a partitioned member, where a recovered cluster may begin. */
+  /**
+   * The client address of each member. Nodes forget the address of a partitioned member, where a recovered
+   * cluster may begin.
+   */
   #addresses: ReadonlyMap<string, string> = new Map();
 
   constructor(connection: ConnectionSettings, known: readonly Lineage[] = []) {
@@ -52,7 +61,9 @@ export class ClusterReportPoller {
     return report;
   }
 
-  /** An unrelated cluster, such as a restored one, counts only if one of the given endpoints belongs to it. */
+  /**
+   * An unrelated cluster, such as a restored one, counts only if one of the given endpoints belongs to it.
+   */
   #withoutUnrelatedClusters(responses: readonly StatusResult[]): readonly StatusResult[] {
     const endpoints = listEndpoints(this.#connection);
     const given = responses.flatMap(({ client, status }) =>
@@ -67,8 +78,8 @@ export class ClusterReportPoller {
 }
 
 /**
- * Returns the endpoints to which a request may go. Like the SDK, it waits only briefly for the others once a node has
- * responded. Throws WRONG_CLUSTER if they lead to unrelated clusters.
+ * Returns the endpoints to which a request may go. Like the SDK, it waits only briefly for the others once a
+ * node has responded. Throws WRONG_CLUSTER if they lead to unrelated clusters.
  */
 export async function eligibleEndpoints(
   connection: ConnectionSettings,

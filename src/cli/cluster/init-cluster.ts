@@ -29,12 +29,16 @@ export interface InitClusterOptions {
 }
 
 const RETRY_DELAY_MS = 100;
-/** The node fails the request at the deadline. Its response, which has the reason, may take this much longer. */
+/**
+ * The node fails the request at the deadline. Its response, which has the reason, may take this much longer.
+ */
 const RESPONSE_GRACE_MS = 2_000;
 /** The errors of a node that is starting or restarting. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set(['UNAVAILABLE', 'SHUTTING_DOWN', 'TIMEOUT']);
 
-/** Bootstraps a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting. */
+/**
+ * Bootstraps a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting.
+ */
 export async function initCluster(
   connection: ConnectionSettings,
   options: InitClusterOptions,
@@ -56,7 +60,10 @@ export async function initCluster(
   }
 }
 
-/** A node that is still opening its files does not await `init` either, but it has no connection to a peer yet. */
+/**
+ * A node that is still opening its files does not await `init` either, but it has no connection to a peer
+ * yet.
+ */
 function knowsOfCluster({ status }: StatusResult): boolean {
   if (status === null || status.awaitsInit) return false;
   return status.clusterId !== null || status.members.some(({ id, linked }) => linked && id !== status.id);
@@ -118,7 +125,8 @@ function chooseInitEndpoint(
     unresponsive.map(({ client, status, error }) => [client, String(error ?? status?.waitingFor)]),
     ' ',
   );
-  // Prefer a node that will reject: it has heard of a cluster, or it denies this principal. It then gives the reason.
+  // Prefer a node that will reject: it has heard of a cluster, or it denies this principal. It then gives the
+  // reason.
   const rejecting =
     open.find(({ status }) => !status.awaitsInit) ??
     unresponsive.find(({ error }) => error === 'PERMISSION_DENIED');

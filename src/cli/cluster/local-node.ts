@@ -16,16 +16,17 @@ const TLS_FLAG =
   "--tls DIR, where DIR has a client certificate from quorate certs --clients NAME (the node's own certificate is rejected)";
 
 /**
- * Returns the client address of the node in this container. `variable` is the value of QUORATE_CLIENT, which the image
- * sets, and which `docker exec` and `kubectl exec` pass on to a command. If exactly one node runs with this
- * environment, its `--client` flag overrides the variable.
+ * Returns the client address of the node in this container. `variable` is the value of QUORATE_CLIENT, which
+ * the image sets, and which `docker exec` and `kubectl exec` pass on to a command. If exactly one node runs
+ * with this environment, its `--client` flag overrides the variable.
  */
 export async function containerNodeAddress(variable: string): Promise<string> {
   const addresses: string[] = [];
   for (const pid of await readdir('/proc').catch(() => [])) {
     const line = await readProcessFile(pid, 'cmdline');
     if (!/^\d+$/u.test(pid) || !/^[^\0]*node\0.*quorate(?:\.js)?\0start\0/u.test(line)) continue;
-    // Outside a container, other clusters are visible too, and another user's process must not attract our logins.
+    // Outside a container, other clusters are visible too, and another user's process must not attract our
+    // logins.
     const owner = await stat(`/proc/${pid}`).catch(() => null);
     const environment = (await readProcessFile(pid, 'environ')).split('\0');
     if (owner?.uid !== process.getuid?.() || !environment.includes(`QUORATE_CLIENT=${variable}`)) continue;

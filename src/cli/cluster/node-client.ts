@@ -33,7 +33,8 @@ export function createRequestSender(connection: ConnectionSettings): SendRequest
     const response = await sendAnonymously(probe).catch((error: unknown) => {
       throw QuorateError.is(error) ? withOutcome(error, 'not-applied') : error;
     });
-    // A success comes from a proxy that responds for `/` itself. The caller must not take it for that of its request.
+    // A success comes from a proxy that responds for `/` itself. The caller must not take it for that of its
+    // request.
     if (response.status >= 300 && response.status !== 401) return response;
     response.body.destroy();
     return await send(request);

@@ -16,7 +16,9 @@ import type { Output, OutputRow } from '../terminal/output.ts';
 import { formatFindings } from './format-findings.ts';
 import { formatZones } from './format-zones.ts';
 
-/** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
+/**
+ * Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any.
+ */
 function formatValueSizes({ values: { memoryBytes, coldBytes } }: NodeStatus): string {
   return coldBytes === 0
     ? formatSize(memoryBytes)
@@ -110,7 +112,10 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
   };
 }
 
-/** Colors a node's state: the leader green, a node that is down red, a follower or replica plain, and all others yellow. */
+/**
+ * Colors a node's state: the leader green, a node that is down red, a follower or replica plain, and all
+ * others yellow.
+ */
 function colorState(state: string, color: boolean): string {
   if (state === 'follower' || state === 'replica') return state;
   return colorize(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);

@@ -77,8 +77,8 @@ export function addClientFlagsWithTimeout(command: Command, defaultTimeoutMs: nu
 }
 
 /**
- * Reads the shared client flags and their environment variables. Returns the connection settings, the timeout, and an
- * `Output` in the format that `-o` selects.
+ * Reads the shared client flags and their environment variables. Returns the connection settings, the
+ * timeout, and an `Output` in the format that `-o` selects.
  */
 export function readClientFlags(
   command: Command,
@@ -119,7 +119,8 @@ export async function withClient(
   // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
   db.onServiceChange(() => {});
   const stdin = async (): Promise<Uint8Array> => {
-    // Report an unreachable cluster before the user types a value. An empty transaction needs no permission to any key.
+    // Report an unreachable cluster before the user types a value. An empty transaction needs no permission
+    // to any key.
     await db.txn({ do: [] });
     return await readValueFromStdin(io, signal);
   };
@@ -137,19 +138,23 @@ export async function withClient(
   }
 }
 
-/** If standard input is still open after this time, a notice is printed. Most commands in a pipe finish sooner. */
+/**
+ * If standard input is still open after this time, a notice is printed. Most commands in a pipe finish
+ * sooner.
+ */
 const STDIN_NOTICE_MS = 2_000;
 
 async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {
-  // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store an empty
-  // value.
+  // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store
+  // an empty value.
   if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
     throw invalidArgumentError('standard input is a directory');
   }
   const printNotice = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
   if (hasTerminal) printNotice('reading the value from the terminal; press Ctrl-D to finish');
-  // If the parent process never closes standard input, this command seems to hang. Tell the user what it waits for.
+  // If the parent process never closes standard input, this command seems to hang. Tell the user what it
+  // waits for.
   const notice = setTimeout(() => {
     if (!hasTerminal) printNotice('still waiting for the end of standard input');
   }, STDIN_NOTICE_MS);

@@ -56,7 +56,10 @@ export function moveOptionsAfterCommand(program: Command, words: readonly string
 /** Commander has no public getter for the default command of a group. */
 const groupsWithDefault = new WeakSet<Command>();
 
-/** Adds and returns the command that runs if a line names only the group. Use it instead of Commander's `isDefault`. */
+/**
+ * Adds and returns the command that runs if a line names only the group. Use it instead of Commander's
+ * `isDefault`.
+ */
 export function addDefaultCommand(group: Command, name: string): Command {
   groupsWithDefault.add(group);
   return group.command(name, { isDefault: true });

@@ -1,4 +1,7 @@
-/** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
+/**
+ * Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code
+ * itself.
+ */
 import type { Command, CommanderError } from 'commander';
 
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
@@ -10,8 +13,8 @@ const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
 
 /**
- * Makes Commander write to `io` and throw instead of exiting. Call this before adding commands, because they copy the
- * configuration when they are created.
+ * Makes Commander write to `io` and throw instead of exiting. Call this before adding commands, because they
+ * copy the configuration when they are created.
  */
 export function configureCommander(program: Command, io: Io): void {
   program
@@ -19,7 +22,8 @@ export function configureCommander(program: Command, io: Io): void {
     .showHelpAfterError(false)
     .configureOutput({
       writeOut: (text) => void io.stdout.write(text),
-      // Suppress Commander's error lines: the caller prints the thrown error in the format of all other errors.
+      // Suppress Commander's error lines: the caller prints the thrown error in the format of all other
+      // errors.
       writeErr: (text) => {
         if (!text.startsWith('error:')) io.stderr.write(text);
       },
@@ -78,7 +82,9 @@ function rewordCommanderError(sentence: string): string {
   );
 }
 
-/** Parses a flag's value with the parser of a node setting. Throws INVALID_ARGUMENT with the name of the flag. */
+/**
+ * Parses a flag's value with the parser of a node setting. Throws INVALID_ARGUMENT with the name of the flag.
+ */
 export function parseFlagValue<T>(flag: string, kind: SettingKind<T>, text: string): T {
   const result = kind.parse(text);
   if (result.ok) return result.value;

@@ -1,4 +1,6 @@
-/** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
+/**
+ * The context in which a command that reads or writes data runs: a connection, an output, and standard input.
+ */
 import type { Command } from 'commander';
 
 import type { Db } from '../../client/index.ts';
@@ -13,15 +15,17 @@ export interface CommandContext extends RequestContext {
   readonly stdin: () => Promise<Uint8Array>;
   /** Prints a progress or status message on standard error. */
   readonly printNotice: (line: string) => void;
-  /** Aborts when the user interrupts the command. It is null in a script that is piped to the `demo` shell. */
+  /**
+   * Aborts when the user interrupts the command. It is null in a script that is piped to the `demo` shell.
+   */
   readonly interrupt: AbortSignal | null;
   /** Sets the command's exit code, without printing an error message. */
   readonly setExitCode: (code: ExitCode) => void;
 }
 
 /**
- * Calls `use` with a connection to the cluster. On the command line, each command opens its own connection. In the
- * `demo` shell, all commands share one connection.
+ * Calls `use` with a connection to the cluster. On the command line, each command opens its own connection.
+ * In the `demo` shell, all commands share one connection.
  */
 export type RunWithClient = (
   command: Command,

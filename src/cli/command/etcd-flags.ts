@@ -82,9 +82,9 @@ export function hintForEtcdFlag(name: string): string | null {
 }
 
 /**
- * Throws CONFIG_INVALID if the environment configures etcd, as it does after only the image of a container has been
- * replaced. Ignoring it could start a node without the intended password, TLS or volume. The error lists all such
- * variables, but no values, because some are secrets.
+ * Throws CONFIG_INVALID if the environment configures etcd, as it does after only the image of a container
+ * has been replaced. Ignoring it could start a node without the intended password, TLS or volume. The error
+ * lists all such variables, but no values, because some are secrets.
  */
 export function rejectEtcdVariables(env: Io['env']): void {
   const hints = Object.entries(env).flatMap(([variable, value = '']) => {

@@ -1,7 +1,7 @@
 /**
- * Defines command-line flags. A flag that says how to reach a cluster or how to print has an environment variable, such
- * as `QUORATE_TIMEOUT=3s` for `--timeout 3s`. The flags of a single call have none, so that the environment cannot
- * change what a command in a script reads or writes.
+ * Defines command-line flags. A flag that says how to reach a cluster or how to print has an environment
+ * variable, such as `QUORATE_TIMEOUT=3s` for `--timeout 3s`. The flags of a single call have none, so that
+ * the environment cannot change what a command in a script reads or writes.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 
@@ -64,15 +64,18 @@ export function choicesOf(parse: object | undefined): readonly string[] {
 }
 
 /**
- * Parses a path argument. Rejects an empty path, which usually comes from an unset shell variable and would select the
- * working directory.
+ * Parses a path argument. Rejects an empty path, which usually comes from an unset shell variable and would
+ * select the working directory.
  */
 export function parseFilePath(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('it must be a path, not an empty string.');
 }
 
-/** Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is named. */
+/**
+ * Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is
+ * named.
+ */
 export function parseDirectoryPath(text: string): string {
   if (text !== '-') return parseFilePath(text);
   throw new InvalidArgumentError('it must be a directory, not - (standard input or output).');
@@ -89,8 +92,8 @@ const NON_UTF8_HINTS = {
 } as const;
 
 /**
- * Rejects arguments that are not UTF-8. Node.js replaces invalid bytes with U+FFFD, so different keys would become the
- * same one, and a delete could hit the wrong key.
+ * Rejects arguments that are not UTF-8. Node.js replaces invalid bytes with U+FFFD, so different keys would
+ * become the same one, and a delete could hit the wrong key.
  */
 export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) => string {
   return (typed) => {

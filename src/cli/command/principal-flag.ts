@@ -1,4 +1,6 @@
-/** The flag `--principal NAME`, which selects all sessions, leases or fenced prefixes that one principal owns. */
+/**
+ * The flag `--principal NAME`, which selects all sessions, leases or fenced prefixes that one principal owns.
+ */
 import { type Command, Option } from 'commander';
 
 export interface PrincipalFlag {

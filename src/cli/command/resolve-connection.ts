@@ -20,7 +20,9 @@ import { applyEnvVariables } from './flags.ts';
 
 type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
 
-/** Sets the connection flags of `command` to their final values. It runs before the action of every command. */
+/**
+ * Sets the connection flags of `command` to their final values. It runs before the action of every command.
+ */
 export async function resolveConnection(command: Command, io: Io): Promise<void> {
   if (!command.options.some(({ long }) => long === '--context')) return;
   const typed = { ...command.opts<ConnectionFlags>() };

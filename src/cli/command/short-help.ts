@@ -2,8 +2,8 @@
 import { type Command, Help, type HelpConfiguration } from 'commander';
 
 /**
- * Formats the help of `command` with `selection`, followed by the paragraph `more`, which says where the rest is. Call
- * this after adding the subcommands, because they copy the configuration when they are created.
+ * Formats the help of `command` with `selection`, followed by the paragraph `more`, which says where the rest
+ * is. Call this after adding the subcommands, because they copy the configuration when they are created.
  */
 export function shortenHelp(command: Command, selection: HelpConfiguration, more: string): Command {
   return command.configureHelp({

@@ -80,7 +80,8 @@ function valuesFor(placeholder: string, parse: object | undefined): Candidates {
 }
 
 function contextNames(env: Io['env']): Candidates {
-  // The shell inserts these words into the line, so a name that was edited into the file by hand must be plain.
+  // The shell inserts these words into the line, so a name that was edited into the file by hand must be
+  // plain.
   const plain = [...readContexts(env).contexts].filter(([name]) => /^[\w.-]+$/u.test(name));
   return plain.map(([word, { endpoints }]) => ({ word, about: endpoints }));
 }

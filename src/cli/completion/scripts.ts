@@ -1,6 +1,7 @@
 /**
- * The scripts for the shells. Each passes the words before the cursor to `quorate complete-words`, which prints a line
- * `WORD<tab>DESCRIPTION` for each candidate, or `:files`. So a script stays valid when commands are added.
+ * The scripts for the shells. Each passes the words before the cursor to `quorate complete-words`, which
+ * prints a line `WORD<tab>DESCRIPTION` for each candidate, or `:files`. So a script stays valid when commands
+ * are added.
  */
 export const COMPLETION_SCRIPTS = {
   // COMP_WORDS is split at `:` and `=` too, which addresses and options contain.

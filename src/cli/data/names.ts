@@ -1,4 +1,7 @@
-/** The names and aliases of the commands of `addDataCommands`, for `main.ts`, which needs them before it loads any command. */
+/**
+ * The names and aliases of the commands of `addDataCommands`, for `main.ts`, which needs them before it loads
+ * any command.
+ */
 export const DATA_COMMAND_NAMES: readonly string[] = [
   'put',
   'set',

@@ -45,7 +45,10 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     });
 }
 
-/** The demo invites the user to type commands in another terminal, and those would reach the context's cluster. */
+/**
+ * The demo invites the user to type commands in another terminal, and those would reach the context's
+ * cluster.
+ */
 function warnOfCurrentContext({ env, stderr }: Io): void {
   try {
     const name = (env['QUORATE_CONTEXT'] ?? '') || readContexts(env).current;

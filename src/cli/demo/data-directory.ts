@@ -1,5 +1,6 @@
 /**
- * The data directory of a demo: one that the user chose and that is kept, or a temporary one that is deleted at the end.
+ * The data directory of a demo: one that the user chose and that is kept, or a temporary one that is deleted
+ * at the end.
  */
 import { rmSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -17,7 +18,10 @@ export interface DemoDirectory {
   readonly isBootstrapped: boolean;
 }
 
-/** The file that marks a demo's data directory. It stores the layout of the nodes, and whether they have had `init`. */
+/**
+ * The file that marks a demo's data directory. It stores the layout of the nodes, and whether they have had
+ * `init`.
+ */
 const MARKER_FILE = 'demo.json';
 const markerSchema = v.object({
   nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
@@ -52,7 +56,8 @@ export async function prepareDataDirectory(
     await mkdir(dir, { recursive: true, mode: 0o700 });
     await writeMarkerFile(dir, marker);
   } catch (cause) {
-    // Clean up the temporary directory. On a full disk, the directory may have been created even though the write failed.
+    // Clean up the temporary directory. On a full disk, the directory may have been created even though the
+    // write failed.
     if (persistentPath === undefined) await rm(dir, { recursive: true, force: true });
     throw unusableDirectoryError(dir, messageOf(cause), cause);
   }

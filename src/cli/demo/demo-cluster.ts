@@ -29,7 +29,10 @@ const INIT_TIMEOUT_MS = 60_000;
 const SETTLE_TIMEOUT_MS = 5_000;
 const RESTART_TIMEOUT_MS = 15_000;
 const POLL_INTERVAL_MS = 50;
-/** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
+/**
+ * A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut
+ * down.
+ */
 const STOP_TIMEOUT_MS = 10_000;
 
 interface DemoClusterOptions {
@@ -45,8 +48,8 @@ export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #env: NodeJS.ProcessEnv;
   /**
-   * The newest membership that any node has reported. A restarted node may report an older one until a leader is elected,
-   * because it does not know that the end of its log is committed.
+   * The newest membership that any node has reported. A restarted node may report an older one until a leader
+   * is elected, because it does not know that the end of its log is committed.
    */
   #membership: { readonly index: number; readonly voters: readonly string[] };
 
@@ -77,10 +80,14 @@ export class DemoCluster {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
   }
 
-  /** Does the same for nodes that have never had a cluster, and bootstraps it, with the placement of `MULTI_SITE_LAYOUT` if they have zones. */
+  /**
+   * Does the same for nodes that have never had a cluster, and bootstraps it, with the placement of
+   * `MULTI_SITE_LAYOUT` if they have zones.
+   */
   async startAndInit(): Promise<void> {
     const ended = new AbortController();
-    // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.
+    // The data directories are known to be new, so the nodes need not wait for the greeting of an older
+    // cluster.
     const order = { timeoutMs: INIT_TIMEOUT_MS, minUptimeMs: 0, signal: ended.signal };
     try {
       await Promise.all([this.start(), initCluster({ endpoints: this.url }, order)]);
@@ -116,8 +123,8 @@ export class DemoCluster {
   }
 
   /**
-   * Drops the links between these nodes and all others, and restores all other links. Resolves when the running nodes
-   * report that, or after `SETTLE_TIMEOUT_MS`.
+   * Drops the links between these nodes and all others, and restores all other links. Resolves when the
+   * running nodes report that, or after `SETTLE_TIMEOUT_MS`.
    */
   async partition(side: readonly NodeProcess[]): Promise<void> {
     const ids = side.map(({ id }) => id);
@@ -202,7 +209,10 @@ export class DemoCluster {
   }
 }
 
-/** The glibc malloc settings that cluster/README.md recommends: use huge pages, and keep freed memory for reuse. */
+/**
+ * The glibc malloc settings that cluster/README.md recommends: use huge pages, and keep freed memory for
+ * reuse.
+ */
 const MALLOC_TUNABLES = [
   'glibc.malloc.hugetlb=1',
   'glibc.malloc.trim_threshold=268435456',
@@ -210,9 +220,9 @@ const MALLOC_TUNABLES = [
 ].join(':');
 
 /**
- * Returns the environment for the demo's nodes. It is a copy of `env` without the variables that would give all nodes
- * the same address or zone. It adds defaults that divide this host's memory equally among the nodes, and allows
- * the faults of `drill` and `partition`.
+ * Returns the environment for the demo's nodes. It is a copy of `env` without the variables that would give
+ * all nodes the same address or zone. It adds defaults that divide this host's memory equally among the
+ * nodes, and allows the faults of `drill` and `partition`.
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, QUORATE_ZONE: _zone, ...rest } = env;

@@ -40,7 +40,8 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
     dir: dir.path,
     env: process.env,
     onExit: (node, death) => {
-      // Report a node's exit only after startup. During startup, `cluster.start` rejects with the reason instead.
+      // Report a node's exit only after startup. During startup, `cluster.start` rejects with the reason
+      // instead.
       if (started) printNotice(describeExit(node, death));
     },
   });
@@ -67,7 +68,9 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   }
 }
 
-/** Starts the nodes, and bootstraps their cluster unless the directory has had one. Resolves when all serve. */
+/**
+ * Starts the nodes, and bootstraps their cluster unless the directory has had one. Resolves when all serve.
+ */
 async function startCluster(
   cluster: DemoCluster,
   dir: DemoDirectory,
@@ -98,7 +101,9 @@ async function startCluster(
   }
 }
 
-/** Returns which nodes to start. An existing data directory fixes that; flags that say otherwise are an error. */
+/**
+ * Returns which nodes to start. An existing data directory fixes that; flags that say otherwise are an error.
+ */
 function resolveLayout(
   { data, nodes, sites = false }: DemoFlags,
   marker: MarkerFileContent | null,

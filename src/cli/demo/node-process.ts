@@ -1,4 +1,7 @@
-/** One node of a demo: a real `quorate start` process. It exits with the demo process, even if the demo is killed. */
+/**
+ * One node of a demo: a real `quorate start` process. It exits with the demo process, even if the demo is
+ * killed.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,8 +15,8 @@ import type { NodePorts } from './ports.ts';
 /** The path of this executable. */
 const [, MAIN_SCRIPT = ''] = process.argv;
 /**
- * Limits each node of a demo to one V8 background thread instead of four. The nodes share one host, so after startup
- * their compiler threads would otherwise take too much CPU time from their event loops.
+ * Limits each node of a demo to one V8 background thread instead of four. The nodes share one host, so after
+ * startup their compiler threads would otherwise take too much CPU time from their event loops.
  */
 const ONE_V8_THREAD = '--v8-pool-size=1';
 const readySchema = v.pipe(v.string(), v.parseJson(), v.looseObject({ event: v.literal('ready') }));
@@ -117,7 +120,8 @@ export class NodeProcess {
   #spawn(env: NodeJS.ProcessEnv): SpawnedProcess {
     const log = openSync(this.logFile, 'a', 0o600);
     const listen = ['--client', this.client, '--peer', this.peer, '--exit-with-parent'];
-    // The node gets its own process group, so that Ctrl-C reaches only the demo, which then stops its nodes in order.
+    // The node gets its own process group, so that Ctrl-C reaches only the demo, which then stops its nodes
+    // in order.
     const child = spawn(process.execPath, [ONE_V8_THREAD, MAIN_SCRIPT, 'start', ...this.#args, ...listen], {
       stdio: ['ignore', 'pipe', log, 'pipe'],
       detached: true,
@@ -176,7 +180,10 @@ function waitForReadyLine(stdout: Readable | null): Promise<void> {
   });
 }
 
-/** Returns the last error in the node's log after byte offset `from`, or else an error that names the exit code. */
+/**
+ * Returns the last error in the node's log after byte offset `from`, or else an error that names the exit
+ * code.
+ */
 function readLastLoggedError(
   id: string,
   logFile: string,

@@ -15,7 +15,10 @@ const HOST = '127.0.0.1';
 const PORT_STRIDE = 10;
 const MAX_PORT = 65_535;
 
-/** Assigns ids and ports. Node `i`, counted from 0, serves clients on `port + 10 * i` and peers on the next port. */
+/**
+ * Assigns ids and ports. Node `i`, counted from 0, serves clients on `port + 10 * i` and peers on the next
+ * port.
+ */
 export function assignPorts(count: number, port: number): readonly NodePorts[] {
   const highest = port + PORT_STRIDE * (count - 1) + 1;
   if (highest > MAX_PORT) {
@@ -29,7 +32,10 @@ export function assignPorts(count: number, port: number): readonly NodePorts[] {
   }));
 }
 
-/** Throws ADDRESS_IN_USE if a planned port is taken. It runs before any node starts, to avoid a partial cluster. */
+/**
+ * Throws ADDRESS_IN_USE if a planned port is taken. It runs before any node starts, to avoid a partial
+ * cluster.
+ */
 export async function assertPortsFree(
   plans: readonly NodePorts[],
   isFree: IsPortFree = isPortFree,
@@ -60,8 +66,8 @@ async function portInUseError(
 }
 
 /**
- * Returns another base port at which all of the demo's ports are free. Tries the planned base port plus 100, plus 200,
- * and so on. Returns null if none of 100 candidates works.
+ * Returns another base port at which all of the demo's ports are free. Tries the planned base port plus 100,
+ * plus 200, and so on. Returns null if none of 100 candidates works.
  */
 async function findFreeBasePort(plans: readonly NodePorts[], isFree: IsPortFree): Promise<number | null> {
   const base = plans[0]?.clientPort ?? 0;
@@ -80,7 +86,8 @@ async function areAllPortsFree(plans: readonly NodePorts[], isFree: IsPortFree):
 }
 
 /**
- * Whether this process can listen on the port at 127.0.0.1. A process that listens on 0.0.0.0 also occupies the port.
+ * Whether this process can listen on the port at 127.0.0.1. A process that listens on 0.0.0.0 also occupies
+ * the port.
  */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,4 +1,6 @@
-/** The commands of the demo's shell: the client commands of the command line, and some that control the demo. */
+/**
+ * The commands of the demo's shell: the client commands of the command line, and some that control the demo.
+ */
 import { Command } from 'commander';
 
 import { systemClock } from '../../base/system-clock.ts';
@@ -84,7 +86,8 @@ export function buildShellProgram(context: ShellContext): Command {
   addRestartCommand(program, context);
   addPartitionCommands(program, context);
   program.command('exit').alias('quit').summary('Stop the cluster and exit').action(context.exitShell);
-  // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their `--help` too.
+  // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their
+  // `--help` too.
   return program.helpOption(false);
 }
 

@@ -31,7 +31,9 @@ export class Shell {
   /** Cancels the running command; null at the prompt. */
   #running: AbortController | null = null;
   #isClosed = false;
-  /** The number of input lines that readline has queued, and how many of the oldest ones Ctrl-C has canceled. */
+  /**
+   * The number of input lines that readline has queued, and how many of the oldest ones Ctrl-C has canceled.
+   */
   #queuedLines = 0;
   #canceledLines = 0;
 
@@ -51,7 +53,8 @@ export class Shell {
     let db = await connectTo(context.cluster);
     const lines = this.#openReadline(context.cluster, interrupt);
     this.#prompt();
-    // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
+    // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are
+    // lost.
     for await (const line of lines) {
       if (this.#isClosed) break;
       this.#queuedLines -= 1;
@@ -154,8 +157,8 @@ async function connectTo(cluster: DemoCluster): Promise<Db> {
 }
 
 /**
- * Adds a hint about the `restart` command to UNAVAILABLE and NO_QUORUM errors. In a demo, these errors usually mean
- * that the user has stopped nodes.
+ * Adds a hint about the `restart` command to UNAVAILABLE and NO_QUORUM errors. In a demo, these errors
+ * usually mean that the user has stopped nodes.
  */
 function withRestartHint(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;

@@ -15,15 +15,15 @@ export interface Diagnosis extends Pick<ClusterHealth, 'findings' | 'leader' | '
 }
 
 /**
- * Maximum number of times that one `doctor` run polls the cluster, once per second. The polls span more than the
- * `settledMs` threshold, which is the time that a newly started node is given to connect to its peers.
+ * Maximum number of times that one `doctor` run polls the cluster, once per second. The polls span more than
+ * the `settledMs` threshold, which is the time that a newly started node is given to connect to its peers.
  */
 const MAX_POLLS = 12;
 
 /**
- * Polls the cluster until every problem found was also seen in the previous poll. This filters out transient problems,
- * such as an election, a restart or a short load peak. If there are problems and a node has just started, polling
- * continues until that node's uptime reaches the `settledMs` threshold.
+ * Polls the cluster until every problem found was also seen in the previous poll. This filters out transient
+ * problems, such as an election, a restart or a short load peak. If there are problems and a node has just
+ * started, polling continues until that node's uptime reaches the `settledMs` threshold.
  */
 export async function pollUntilFindingsStable(
   poll: () => Promise<ClusterReport>,

@@ -1,6 +1,6 @@
 /**
- * Measures the interruption that clients saw, from the times of their calls. All times are milliseconds of one
- * monotonic clock.
+ * Measures the interruption that clients saw, from the times of their calls. All times are milliseconds of
+ * one monotonic clock.
  */
 import type { DrillMeasurements } from '../../admin/event-log.ts';
 
@@ -14,8 +14,8 @@ export interface ProbeCall {
 export type ClientImpact = Readonly<DrillMeasurements['writes']>;
 
 /**
- * Summarizes the calls that were in progress at the time `from` or began later. A gap between responses that spans `from`
- * is measured in full, starting at the last response before `from`:
+ * Summarizes the calls that were in progress at the time `from` or began later. A gap between responses that
+ * spans `from` is measured in full, starting at the last response before `from`:
  *
  *   responses │ │ │ │      │ │ │ │
  *                    ^ from
@@ -27,7 +27,8 @@ export function measureClientImpact(calls: readonly ProbeCall[], from: number): 
   const last = successTimes(calls)
     .filter((at) => at < from)
     .at(-1);
-  // Find when the last call finished. If the final calls failed, the gap without responses extends to that time.
+  // Find when the last call finished. If the final calls failed, the gap without responses extends to that
+  // time.
   const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
   const [first] = successTimes(later.filter(({ begunAt }) => begunAt >= from));
   return {

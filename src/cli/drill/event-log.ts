@@ -12,7 +12,9 @@ import { clusterClient } from '../cluster/cluster-client.ts';
 import type { RequestContext } from '../cluster/connection.ts';
 import { distinctOutages } from './failovers.ts';
 
-/** Returns the drills, and the failovers that no drill caused, oldest first. Malformed records are skipped. */
+/**
+ * Returns the drills, and the failovers that no drill caused, oldest first. Malformed records are skipped.
+ */
 export async function readEventLog(
   context: RequestContext,
 ): Promise<{ readonly drills: readonly DrillRecord[]; readonly failovers: readonly FailoverRecord[] }> {

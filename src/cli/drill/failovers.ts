@@ -11,8 +11,9 @@ function weightOf({ recovery, servedMs }: FailoverRecord): number {
 }
 
 /**
- * Returns one record for each outage, in the given order. Several nodes may record the outage between the same terms.
- * A recovery's record counts, or else the longest, because a node that was paused or restarted has seen only a part.
+ * Returns one record for each outage, in the given order. Several nodes may record the outage between the
+ * same terms. A recovery's record counts, or else the longest, because a node that was paused or restarted
+ * has seen only a part.
  */
 export function distinctOutages(records: readonly FailoverRecord[]): readonly FailoverRecord[] {
   const kept: FailoverRecord[] = [];
@@ -28,8 +29,8 @@ export interface ReliabilityStats {
   /** The time from the first recorded failover until now; null if no failover is recorded. */
   readonly periodMs: number | null;
   /**
-   * Mean time between failures: the average uptime from one failover to the next. This and the next two are null if the
-   * length of an outage is unknown.
+   * Mean time between failures: the average uptime from one failover to the next. This and the next two are
+   * null if the length of an outage is unknown.
    */
   readonly mtbfMs: number | null;
   /** Mean time to recovery: the average duration of an outage. */
@@ -39,8 +40,8 @@ export interface ReliabilityStats {
 }
 
 /**
- * Computes the mean time between failures (MTBF), the mean time to recovery (MTTR) and the availability. The measured
- * period starts at the first failover, so it has equally many outages and intervals of uptime:
+ * Computes the mean time between failures (MTBF), the mean time to recovery (MTTR) and the availability. The
+ * measured period starts at the first failover, so it has equally many outages and intervals of uptime:
  *
  *   ▁▁▔▔▔▔▔▔▔▔▁▔▔▔▔▔▔▁▁▁▔▔▔▔▔▔▔▔▔ now      ▁ without service
  */
@@ -49,7 +50,8 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };
   const downMs = records.reduce((sum, { servedMs }) => sum + (servedMs ?? 0), 0);
-  // This host's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
+  // This host's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never
+  // negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
   if (records.some((record) => outageDurationMs(record) === null)) {
     return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };

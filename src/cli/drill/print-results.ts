@@ -55,7 +55,9 @@ function formatFailedCalls({ writes, reads }: DrillMeasurements): string {
   return texts.length === 0 ? 'none' : texts.join(', ');
 }
 
-/** Returns rows for duplicated writes, stale reads and pauses of this process, each only if there were any. */
+/**
+ * Returns rows for duplicated writes, stale reads and pauses of this process, each only if there were any.
+ */
 function anomalyRows({
   doubleWrites,
   staleReads,
@@ -70,7 +72,10 @@ function anomalyRows({
   return rows;
 }
 
-/** If this process was paused for longer than this, the result is marked as unreliable. Shorter pauses are normal. */
+/**
+ * If this process was paused for longer than this, the result is marked as unreliable. Shorter pauses are
+ * normal.
+ */
 const MAX_PAUSED_MS = 100;
 
 const COLUMNS = ['STARTED', 'FAULT', 'NODE', 'NEXT', 'RTO', 'LOST', 'FAILED'];
@@ -154,7 +159,8 @@ function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {
 }
 
 /**
- * Builds a table row from a drill or failover record. The text is escaped, because any client can write such records.
+ * Builds a table row from a drill or failover record. The text is escaped, because any client can write such
+ * records.
  */
 function toReportRow(at: string, rest: readonly string[]): OutputRow {
   const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map(toPrintableText);

@@ -4,23 +4,26 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { ProbeCall } from './client-impact.ts';
 
 /**
- * The drill's test client starts one write and one read at this interval, so its measurements have this resolution. The
- * resulting load on the cluster is negligible.
+ * The drill's test client starts one write and one read at this interval, so its measurements have this
+ * resolution. The resulting load on the cluster is negligible.
  */
 const PROBE_INTERVAL_MS = 25;
 /**
- * Maximum number of calls that the drill's test client has in flight. It equals the SDK's limit of concurrent writes.
+ * Maximum number of calls that the drill's test client has in flight. It equals the SDK's limit of concurrent
+ * writes.
  */
 const MAX_IN_FLIGHT = 1_000;
 /**
- * TTL of the lease that deletes the drill's test keys if this process dies. It must be longer than a failover.
+ * TTL of the lease that deletes the drill's test keys if this process dies. It must be longer than a
+ * failover.
  */
 const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
 
 export interface LostAndDuplicateWrites {
   /**
-   * The keys of acknowledged writes that were lost: the key is missing, or its revision is not the acknowledged one.
+   * The keys of acknowledged writes that were lost: the key is missing, or its revision is not the
+   * acknowledged one.
    */
   readonly lost: readonly string[];
   /** Writes that took effect more than once. */

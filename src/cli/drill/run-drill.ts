@@ -3,7 +3,8 @@
  *
  *   check the cluster ─► start clients, wait 1 s ─► fail the leader ─► wait for recovery ─► compare ─► store the result
  *
- * It is safe to kill this process at any time: the node clears the fault itself, and the test keys expire with a lease.
+ * It is safe to kill this process at any time: the node clears the fault itself, and the test keys expire
+ * with a lease.
  */
 
 import type { DrillMeasurements, DrillRecord } from '../../admin/event-log.ts';
@@ -29,7 +30,10 @@ const STORE_TIMEOUT_MS = 5_000;
 /** How long the test client runs before the fault, to measure normal response times for comparison. */
 const BASELINE_MS = 1_000;
 const AFTER_FAULT_MS = 500;
-/** How long the drill waits after the fault for the cluster to become healthy, before it reports a failed recovery. */
+/**
+ * How long the drill waits after the fault for the cluster to become healthy, before it reports a failed
+ * recovery.
+ */
 const RECOVERY_TIMEOUT_MS = 15_000;
 const RECOVERY_POLL_MS = 100;
 
@@ -57,7 +61,10 @@ export async function runDrill(
   if (problem !== null || hasConsistencyViolation(record.measured)) setExitCode(EXIT.unhealthy);
 }
 
-/** Whether the drill saw lost writes, duplicated writes or stale reads. A correct cluster never shows any of them. */
+/**
+ * Whether the drill saw lost writes, duplicated writes or stale reads. A correct cluster never shows any of
+ * them.
+ */
 function hasConsistencyViolation({ lostWrites, doubleWrites, staleReads }: DrillMeasurements): boolean {
   return lostWrites + doubleWrites + staleReads > 0;
 }
@@ -109,8 +116,8 @@ async function injectAndMeasure(
 }
 
 /**
- * Waits until the cluster is healthy again, and returns null. If it is still unhealthy after `RECOVERY_TIMEOUT_MS`,
- * returns the reason.
+ * Waits until the cluster is healthy again, and returns null. If it is still unhealthy after
+ * `RECOVERY_TIMEOUT_MS`, returns the reason.
  */
 async function waitForRecovery(
   connection: ConnectionSettings,
@@ -125,8 +132,8 @@ async function waitForRecovery(
 }
 
 /**
- * Sleeps for `ms`. If the user interrupts, rejects with an ABORTED error that carries `outcome`, which tells the user
- * whether the drill's fault was already injected.
+ * Sleeps for `ms`. If the user interrupts, rejects with an ABORTED error that carries `outcome`, which tells
+ * the user whether the drill's fault was already injected.
  */
 async function sleepUnlessInterrupted(
   ms: number,
@@ -161,7 +168,8 @@ async function collectMeasurements(
   };
 }
 
-// Checks whether the cluster can survive a drill, as far as its status shows. The leader makes its own check too.
+// Checks whether the cluster can survive a drill, as far as its status shows. The leader makes its own check
+// too.
 
 /** A node that lags by more entries than this prevents a drill. Normal replication lag is far smaller. */
 const MAX_LAG_ENTRIES = 1_000;
@@ -179,7 +187,10 @@ export function drillRejectionReason(report: ClusterReport): string | null {
   return lagging.length === 0 ? null : `not caught up: ${lagging.map(({ id }) => id).join(', ')}`;
 }
 
-/** Returns the leader, on which the drill will cause the fault. Throws DRILL_REJECTED if the cluster is not fit. */
+/**
+ * Returns the leader, on which the drill will cause the fault. Throws DRILL_REJECTED if the cluster is not
+ * fit.
+ */
 export function requireLeaderForDrill(report: ClusterReport): NodeReport {
   const why = drillRejectionReason(report);
   const leader = report.nodes.find(({ id }) => id === report.leader);
@@ -193,7 +204,10 @@ export function requireLeaderForDrill(report: ClusterReport): NodeReport {
 const ELECTION_POLL_MS = 10;
 const NODE_TIMEOUT_MS = 1_000;
 
-/** How the leader was replaced. Times are milliseconds since the fault; null for an event that was not observed. */
+/**
+ * How the leader was replaced. Times are milliseconds since the fault; null for an event that was not
+ * observed.
+ */
 type ElectionTiming = Readonly<Pick<DrillMeasurements, 'noticedMs' | 'electedMs' | 'leader'>>;
 
 /** Polls the status of the other nodes until one of them reports a new leader, or `end` aborts. */

@@ -51,7 +51,10 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
   ];
 }
 
-/** Defines the flag `--fence`, which lets a write succeed only while the given lock holder still holds its lock. */
+/**
+ * Defines the flag `--fence`, which lets a write succeed only while the given lock holder still holds its
+ * lock.
+ */
 export function fenceFlag(): Option {
   return new Option(
     '--fence <KEY>',
@@ -60,8 +63,8 @@ export function fenceFlag(): Option {
 }
 
 /**
- * Parses a sequential key (the key of a lock's holder or waiter), such as `~lock/nightly#0000000000000042`, into the
- * lock's key prefix and the fencing token.
+ * Parses a sequential key (the key of a lock's holder or waiter), such as `~lock/nightly#0000000000000042`,
+ * into the lock's key prefix and the fencing token.
  */
 export function parseSequentialKey(text: string): LockToken {
   const [, waitQueue, token] = /^(.+)(\d{16})$/su.exec(text) ?? [];

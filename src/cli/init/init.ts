@@ -58,8 +58,8 @@ async function readRules(file: string, io: Io): Promise<string> {
 }
 
 /**
- * Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. Returns null if all
- * reject the login, as the members of a cluster do with a node's certificate.
+ * Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. Returns
+ * null if all reject the login, as the members of a cluster do with a node's certificate.
  */
 async function waitForLeader(
   connection: ConnectionSettings,

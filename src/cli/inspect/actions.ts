@@ -1,4 +1,7 @@
-/** The actions of `inspect …`. They print any corruption as part of their normal output, and then fail with CORRUPT. */
+/**
+ * The actions of `inspect …`. They print any corruption as part of their normal output, and then fail with
+ * CORRUPT.
+ */
 
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
@@ -78,7 +81,10 @@ function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 're
     : `a node can start from this directory: ${verdict.how.join('; ')}`;
 }
 
-/** Throws CORRUPT unless `corruption` is empty. The default hint says how to check whether a node can still start. */
+/**
+ * Throws CORRUPT unless `corruption` is empty. The default hint says how to check whether a node can still
+ * start.
+ */
 function throwIfCorrupt(
   path: string,
   corruption: readonly string[],

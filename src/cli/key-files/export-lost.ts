@@ -72,7 +72,8 @@ export async function exportLostKeys(
       if (!changes.some(isSelected)) continue;
       counts.exported += changes.length;
       if (group.revision === null) counts.ungrouped += changes.length;
-      // The deletion of a range can exceed the maximum length of a string, so each change is a piece of its own.
+      // The deletion of a range can exceed the maximum length of a string, so each change is a piece of its
+      // own.
       let separator = `{"revision":${group.revision},"changes":[`;
       for (const change of changes) {
         interrupt?.throwIfAborted();
@@ -149,7 +150,10 @@ async function describeChange(db: Db, state: LostState, change: LostChange): Pro
   };
 }
 
-/** Returns the status and options that a job had at the end of the lost history. `item` is the key of its payload. */
+/**
+ * Returns the status and options that a job had at the end of the lost history. `item` is the key of its
+ * payload.
+ */
 function describeJob(state: LostState, item: string): object {
   const find = (dir: string): LostRecord | null => state.get(item.replace('#item/', `#${dir}/`));
   const textIn = (dir: string): string => Buffer.from(find(dir)?.value ?? []).toString();
@@ -177,7 +181,10 @@ function requireNewFile(name: string): void {
   throw invalidArgumentError(`${name} already exists`, hint);
 }
 
-/** A directory that has only `lost/` would otherwise be exported as a corrupt data directory without any writes. */
+/**
+ * A directory that has only `lost/` would otherwise be exported as a corrupt data directory without any
+ * writes.
+ */
 async function rejectParentDirectory(dir: string): Promise<void> {
   const names = await readdir(dir).catch(() => []);
   if (names.length !== 1 || names[0] !== 'lost') return;

@@ -6,8 +6,8 @@
  *   {"key":"sessions/42","value":{"b64":"/w=="},"remainingMs":1800000}
  *   {"end":true}
  *
- * The last line shows that the export has finished, and is required after the first. A file that is written by hand or
- * by `scan -o json` has neither.
+ * The last line shows that the export has finished, and is required after the first. A file that is written
+ * by hand or by `scan -o json` has neither.
  */
 import { createReadStream } from 'node:fs';
 
@@ -56,8 +56,8 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
 }
 
 /**
- * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is invalid or
- * that `check` rejects.
+ * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is
+ * invalid or that `check` rejects.
  */
 export async function* readKeyLines(
   file: string,

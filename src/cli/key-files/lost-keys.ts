@@ -1,13 +1,14 @@
 /**
- * Finds lost writes by comparing the keys of a lost directory with those of the cluster. `export --lost` needs this for
- * revisions that are not in the directory's history.
+ * Finds lost writes by comparing the keys of a lost directory with those of the cluster. `export --lost`
+ * needs this for revisions that are not in the directory's history.
  *
  *   in the directory                                  in the cluster          listed as
  *   put after the divergence                          anything                put
  *   put at a revision that the cluster may have had   absent, or other value  put
  *   absent                                            put before divergence   delete
  *
- * A key that the cluster has put since the divergence may be new, so its deletion in the directory cannot be detected.
+ * A key that the cluster has put since the divergence may be new, so its deletion in the directory cannot be
+ * detected.
  */
 import type { Entry } from '../../client/index.ts';
 import type { LostState } from '../../server/restore/inspection/lost-state.ts';

@@ -146,8 +146,8 @@ function toKeyRow(entry: Entry): OutputRow {
 }
 
 /**
- * Picks the options of a put from the flags. The flags cannot be passed on as they are, because they include unrelated
- * ones, and the SDK rejects unknown options.
+ * Picks the options of a put from the flags. The flags cannot be passed on as they are, because they include
+ * unrelated ones, and the SDK rejects unknown options.
  */
 function putOptions({
   ifAbsent,

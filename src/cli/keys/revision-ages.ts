@@ -8,8 +8,8 @@ const REVISIONS_IN_REQUEST = 100;
 const MAX_WAIT_MS = 2_000;
 
 /**
- * Returns the approximate age in milliseconds of each revision that some node knows. It asks all nodes, because one
- * that has restarted knows less. Never rejects.
+ * Returns the approximate age in milliseconds of each revision that some node knows. It asks all nodes,
+ * because one that has restarted knows less. Never rejects.
  */
 export async function fetchRevisionAgesMs(
   { db, connection, timeoutMs }: CommandContext,

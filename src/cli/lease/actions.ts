@@ -12,8 +12,8 @@ import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remov
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 /**
- * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole
- * timeout.
+ * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for
+ * its whole timeout.
  */
 const RETRY_DELAY_MS = 100;
 
@@ -43,9 +43,9 @@ export async function renewLease(db: Db, out: Output, id: bigint): Promise<numbe
 }
 
 /**
- * Renews the lease until the user interrupts or the cluster reports that the lease is gone. Unlike the SDK's `Lease`,
- * this function keeps retrying after the TTL has elapsed. The lease may still exist then, because leases do not
- * expire while the cluster is unavailable.
+ * Renews the lease until the user interrupts or the cluster reports that the lease is gone. Unlike the SDK's
+ * `Lease`, this function keeps retrying after the TTL has elapsed. The lease may still exist then, because
+ * leases do not expire while the cluster is unavailable.
  */
 export async function keepAlive(
   { db, out, interrupt, printNotice }: CommandContext,
@@ -59,7 +59,8 @@ export async function keepAlive(
   try {
     for (;;) {
       const ttlMs = await renewLease(db, out, id).catch((error: unknown) => {
-        // `clusterId` is null until a node has responded. In that case the address is probably wrong, so do not retry.
+        // `clusterId` is null until a node has responded. In that case the address is probably wrong, so do
+        // not retry.
         const isTransient = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
         if (!isTransient || interrupt.aborted) throw error;
         printNotice(`renewal failed, retrying: ${error.message}`);
@@ -80,7 +81,8 @@ export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void
 
 export async function revokeLeasesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
   const revoked = await removeInBatches(filterByPrincipal(db.leases.list(), principal), async ({ id }) => {
-    // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as revoked.
+    // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as
+    // revoked.
     return await db.leases.revoke(id).then(
       () => true,
       (error: unknown) => {

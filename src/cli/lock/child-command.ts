@@ -12,11 +12,13 @@ import { createProcessGroup, type ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 
 /**
- * Grace period before the command's processes get SIGKILL. It starts when the lock is revoked. It also starts when the
- * command exits after a stop signal but leaves child processes running.
+ * Grace period before the command's processes get SIGKILL. It starts when the lock is revoked. It also starts
+ * when the command exits after a stop signal but leaves child processes running.
  */
 const KILL_AFTER_MS = 5_000;
-/** The interval for polling whether all processes have exited. It starts at `first` and doubles up to `last`. */
+/**
+ * The interval for polling whether all processes have exited. It starts at `first` and doubles up to `last`.
+ */
 const POLL_MS = { first: 5, last: 500 } as const;
 
 /**
@@ -56,8 +58,8 @@ export class ChildCommand implements Disposable {
   #isStopRequested = false;
   #killing: NodeJS.Timeout | undefined;
   /**
-   * Kills the command and its child processes. This also runs when this process exits, so that they cannot keep running
-   * after the lock is released.
+   * Kills the command and its child processes. This also runs when this process exits, so that they cannot
+   * keep running after the lock is released.
    */
   readonly #killNow = (): void => this.#group.signal(this.#child, 'SIGKILL');
 
@@ -68,7 +70,8 @@ export class ChildCommand implements Disposable {
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
     });
-    // Sending a signal fails if the command runs as another user (sudo). Ignore that, and keep waiting for its exit.
+    // Sending a signal fails if the command runs as another user (sudo). Ignore that, and keep waiting for
+    // its exit.
     child.on('error', () => {});
     process.on('exit', this.#killNow);
   }
@@ -83,8 +86,8 @@ export class ChildCommand implements Disposable {
   }
 
   /**
-   * Records that the user has sent the command a stop signal. The command itself has unlimited time to exit. Child
-   * processes that are still running `KILL_AFTER_MS` after its exit are killed.
+   * Records that the user has sent the command a stop signal. The command itself has unlimited time to exit.
+   * Child processes that are still running `KILL_AFTER_MS` after its exit are killed.
    */
   noteStopRequest(): void {
     this.#isStopRequested = true;
@@ -98,7 +101,8 @@ export class ChildCommand implements Disposable {
   }
 
   /**
-   * Makes the watchdog kill all processes after this time, even if this process is paused. Replaces the time before.
+   * Makes the watchdog kill all processes after this time, even if this process is paused. Replaces the time
+   * before.
    */
   setKillDeadline(delayMs: number): void {
     this.#watchdog.setKillDeadline(delayMs);

@@ -1,5 +1,6 @@
 /**
- * Terminates a command before its lease can expire. The times count from when the last successful renewal was sent:
+ * Terminates a command before its lease can expire. The times count from when the last successful renewal was
+ * sent:
  *
  *   1/3 of the TTL             the SDK sends the next renewal
  *   2/3                        SIGTERM
@@ -12,7 +13,10 @@ import type { ChildCommand } from './child-command.ts';
 /** The fractions of the TTL that remain at SIGTERM and at SIGKILL. */
 const LEFT_AT_TERM = 1 / 3;
 const LEFT_AT_KILL = 1 / 10;
-/** The SDK does not announce renewals, and timers stand still while the machine sleeps, so the lease is polled. */
+/**
+ * The SDK does not announce renewals, and timers stand still while the machine sleeps, so the lease is
+ * polled.
+ */
 const MAX_POLL_MS = 250;
 const POLLS_PER_TTL = 30;
 
@@ -56,7 +60,10 @@ export class LeaseExpiryKiller implements Disposable {
     this.#check();
   }
 
-  /** Whether the command was terminated by this deadline or by the watchdog. A later renewal does not undo that. */
+  /**
+   * Whether the command was terminated by this deadline or by the watchdog. A later renewal does not undo
+   * that.
+   */
   get hasPassed(): boolean {
     return this.#isTerminating || performance.now() >= this.#killAtMs;
   }

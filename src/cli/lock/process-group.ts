@@ -2,10 +2,10 @@
  * Tracks a command and all processes that it starts, so that they can be signaled together. For example, with
  * `sh -c 'a && b'`, a signal to the shell alone would leave its child running.
  *
- * Normally the command gets its own Unix session and process group. The session also covers programs such as `timeout`
- * and shells with job control, which make further process groups. A new session has no terminal. A command that reads
- * from the terminal therefore stays in the current session, and its processes are identified by an environment variable
- * that they inherit.
+ * Normally the command gets its own Unix session and process group. The session also covers programs such as
+ * `timeout` and shells with job control, which make further process groups. A new session has no terminal. A
+ * command that reads from the terminal therefore stays in the current session, and its processes are
+ * identified by an environment variable that they inherit.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -22,7 +22,10 @@ export interface ProcessGroup {
   signal(command: ChildProcess, signal: NodeJS.Signals): void;
   /** Whether any process of the command is still running. */
   isAlive(command: ChildProcess): boolean;
-  /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
+  /**
+   * Returns the argument for `kill`: the process group if there is one, otherwise only the command's own
+   * process.
+   */
   killTargetPid(pid: number): number;
   readonly mark: ProcessMarker;
 }
@@ -47,8 +50,8 @@ const DETACHED_GROUP: Omit<ProcessGroup, 'env' | 'mark'> = {
   },
   isAlive: ({ pid }) => {
     if (pid === undefined) return false;
-    // Signal 0 also succeeds for zombie processes, which may never be reaped in a container. So it is used only where
-    // /proc is missing.
+    // Signal 0 also succeeds for zombie processes, which may never be reaped in a container. So it is used
+    // only where /proc is missing.
     const isLinux = readProcessInfo(process.pid) !== null;
     return isLinux ? listRunningProcesses().some(({ session }) => session === pid) : trySignal(-pid, 0);
   },
@@ -59,7 +62,8 @@ const MARKER_VARIABLE = 'QUORATE_PROCESS_GROUP';
 
 function createEnvMarkedGroup(mark: string): ProcessGroup {
   const session = readProcessInfo(process.pid)?.session;
-  // Count only processes in this Unix session. A process that has left the session is a daemon and should keep running.
+  // Count only processes in this Unix session. A process that has left the session is a daemon and should
+  // keep running.
   const members = (): readonly number[] =>
     listRunningProcesses()
       .filter((each) => each.session === session && hasEnvVariable(each.pid, MARKER_VARIABLE, mark))
@@ -104,8 +108,8 @@ function listRunningProcesses(): readonly ProcessInfo[] {
 function readProcessInfo(pid: number): ProcessInfo | null {
   const line = tryRead(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
   if (line === null) return null;
-  // The line has the form `PID (NAME) STATE PARENT GROUP SESSION …`. NAME may contain spaces and parentheses, so parse
-  // from the last `)`.
+  // The line has the form `PID (NAME) STATE PARENT GROUP SESSION …`. NAME may contain spaces and parentheses,
+  // so parse from the last `)`.
   const [state = '', , group, session] = line.slice(line.lastIndexOf(')') + 2).split(' ');
   return 'ZX'.includes(state) ? null : { pid, group: Number(group), session: Number(session) };
 }
@@ -116,7 +120,9 @@ function hasEnvVariable(pid: number, name: string, value: string): boolean {
   return variables?.split('\0').includes(`${name}=${value}`) === true;
 }
 
-/** Runs a read of /proc. Returns null if it fails, as when the process has exited or belongs to another user. */
+/**
+ * Runs a read of /proc. Returns null if it fails, as when the process has exited or belongs to another user.
+ */
 function tryRead<T>(read: () => T): T | null {
   try {
     return read();

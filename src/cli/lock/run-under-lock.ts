@@ -1,6 +1,6 @@
 /**
- * The action of `lock` and `elect`: waits for the lock, runs the command, and releases the lock when all processes of
- * the command have exited.
+ * The action of `lock` and `elect`: waits for the lock, runs the command, and releases the lock when all
+ * processes of the command have exited.
  */
 
 import { hostname } from 'node:os';
@@ -38,7 +38,8 @@ interface LockRequest {
 }
 
 /**
- * The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM (lease-expiry-killer.ts).
+ * The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM
+ * (lease-expiry-killer.ts).
  */
 const TTL_MS = 20_000;
 
@@ -52,7 +53,8 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
   using notice = new WriteOutageNotice(io.stderr, `${request.kind} ${request.name}`, connection);
   let db: Db | null = null;
   try {
-    // `lazy` delays connecting until the first request, so that one timeout covers connecting and waiting for the lock.
+    // `lazy` delays connecting until the first request, so that one timeout covers connecting and waiting for
+    // the lock.
     db = await connect(connection.endpoints, { ...credentialsOf(connection), lazy: true });
     // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
     db.onServiceChange(() => {});
@@ -62,7 +64,8 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
     const env = {
       ...io.env,
       QUORATE_ENDPOINTS: connection.endpoints,
-      // A variable that this command has not used belongs to another cluster, so the child must not inherit it.
+      // A variable that this command has not used belongs to another cluster, so the child must not inherit
+      // it.
       QUORATE_TLS: connection.tls,
       QUORATE_ACCESS_TOKEN: connection.accessToken,
       QUORATE_USER: connection.user,
@@ -108,8 +111,9 @@ async function acquireLock(
         kind === 'lock' ? `quorate locks --name '${name}' shows the holder` : electionHint,
       );
     }
-    // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to report
-    // `not-applied` anyway: this client has stopped renewing the key's lease, so the cluster will delete the key.
+    // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to
+    // report `not-applied` anyway: this client has stopped renewing the key's lease, so the cluster will
+    // delete the key.
     const message = `failed to acquire ${kind} ${name}: the cluster did not respond in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }
@@ -122,10 +126,13 @@ function lockLostError({ aborted, reason }: AbortSignal): QuorateError {
   return new QuorateError('LOCK_LOST', `the lock was lost and the command was terminated: ${why}`);
 }
 
-// Prints a notice if `lock` or `elect` waits because the cluster accepts no writes. Waiting for other holders is normal
-// and prints nothing.
+// Prints a notice if `lock` or `elect` waits because the cluster accepts no writes. Waiting for other holders
+// is normal and prints nothing.
 
-/** Interval between checks of the cluster. It is longer than a failover, so that most failovers print no notice. */
+/**
+ * Interval between checks of the cluster. It is longer than a failover, so that most failovers print no
+ * notice.
+ */
 const POLL_INTERVAL_MS = 3_000;
 
 /** Checks the cluster periodically until it has printed its notice or is disposed of. */
@@ -133,7 +140,8 @@ class WriteOutageNotice implements Disposable {
   readonly #over = new AbortController();
 
   constructor(stderr: Writable, what: string, connection: ConnectionSettings) {
-    // Ignore the rejection: `#pollUntilOutagePrinted` rejects with an abort error when this object is disposed of.
+    // Ignore the rejection: `#pollUntilOutagePrinted` rejects with an abort error when this object is
+    // disposed of.
     this.#pollUntilOutagePrinted(stderr, what, connection).catch(() => {});
   }
 

@@ -1,23 +1,24 @@
 /**
- * Handles signals for `quorate lock` and `quorate elect`. While the process waits for the lock, a stop signal cancels
- * the wait. Once the child command runs, signals are relayed to the child.
+ * Handles signals for `quorate lock` and `quorate elect`. While the process waits for the lock, a stop signal
+ * cancels the wait. Once the child command runs, signals are relayed to the child.
  */
 import type { ChildCommand } from './child-command.ts';
 
 /**
- * Signals that a terminal sends both to this process and to the child command. If there is a terminal, this process
- * does not relay them, because the child would get them twice.
+ * Signals that a terminal sends both to this process and to the child command. If there is a terminal, this
+ * process does not relay them, because the child would get them twice.
  */
 const KEYBOARD_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
 const STOP_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']);
 /**
- * Signals that are only relayed to the child command. Without a handler, SIGUSR1 would start the Node.js debugger, and
- * SIGUSR2 would terminate this process.
+ * Signals that are only relayed to the child command. Without a handler, SIGUSR1 would start the Node.js
+ * debugger, and SIGUSR2 would terminate this process.
  */
 const USER_SIGNALS = ['SIGUSR1', 'SIGUSR2'] as const;
 /**
- * Job control signals. A child command in its own Unix session does not receive them, so this process suspends and
- * resumes the child itself. Without that, the child would keep running after Ctrl-Z while its lock expires.
+ * Job control signals. A child command in its own Unix session does not receive them, so this process
+ * suspends and resumes the child itself. Without that, the child would keep running after Ctrl-Z while its
+ * lock expires.
  */
 const JOB_CONTROL_SIGNALS = ['SIGTSTP', 'SIGCONT'] as const;
 

@@ -1,6 +1,6 @@
 /**
- * A watchdog process that kills the command if this process cannot: when it dies without cleaning up, as on SIGKILL or
- * out of memory, or when it is paused until the lease may expire.
+ * A watchdog process that kills the command if this process cannot: when it dies without cleaning up, as on
+ * SIGKILL or out of memory, or when it is paused until the lease may expire.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 
@@ -13,12 +13,13 @@ export interface ProcessMarker {
 }
 
 /**
- * The watchdog's program. Each line of its standard input is JSON with more facts: the `ProcessMarker`, the `target` to
- * kill, or a deadline on both clocks of the machine. It kills when either clock reaches the deadline, or when the input
- * ends because this process has died.
+ * The watchdog's program. Each line of its standard input is JSON with more facts: the `ProcessMarker`, the
+ * `target` to kill, or a deadline on both clocks of the machine. It kills when either clock reaches the
+ * deadline, or when the input ends because this process has died.
  *
- * This process can be paused after it has spawned the command and before it has sent the target. The watchdog then
- * kills every process with the variable. It searches up to ten times, because a process may start another meanwhile.
+ * This process can be paused after it has spawned the command and before it has sent the target. The watchdog
+ * then kills every process with the variable. It searches up to ten times, because a process may start
+ * another meanwhile.
  */
 const PROGRAM = `
 const { readdirSync, readFileSync } = require('node:fs');
@@ -59,8 +60,8 @@ export class Watchdog implements Disposable {
   readonly #child: ChildProcess;
 
   /**
-   * Starts the watchdog process. Call `setKillDeadline` before spawning the command, and `setKillTarget` right after
-   * spawning.
+   * Starts the watchdog process. Call `setKillDeadline` before spawning the command, and `setKillTarget`
+   * right after spawning.
    */
   constructor(mark: ProcessMarker) {
     this.#child = spawn(process.execPath, ['--eval', PROGRAM], {

@@ -37,8 +37,8 @@ export type CommittedChange =
 
 const POLL_INTERVAL_MS = 200;
 /**
- * How long `member add` waits for the new node to appear, before it tells the user to start it. A running node asks to
- * join every second.
+ * How long `member add` waits for the new node to appear, before it tells the user to start it. A running
+ * node asks to join every second.
  */
 const JOIN_WAIT_MS = 5_000;
 export type NoticePrinter = (line: string, kind: 'warning' | 'progress') => void;
@@ -48,7 +48,9 @@ const JOINING_NOTICE =
 
 type MemberList = ResponseOf<'members'>;
 
-/** Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`. */
+/**
+ * Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`.
+ */
 export async function listMembers(
   { out, connection, timeoutMs }: MemberContext,
   warn: (line: string) => void,
@@ -82,7 +84,9 @@ export async function listMembers(
   );
 }
 
-/** Asks a voter for a linearizable list. The leader is preferred, because it knows the most client addresses. */
+/**
+ * Asks a voter for a linearizable list. The leader is preferred, because it knows the most client addresses.
+ */
 async function fetchCommittedMembers(
   connection: ConnectionSettings,
   report: ClusterReport,
@@ -96,7 +100,10 @@ async function fetchCommittedMembers(
   return await nodeClient(connection).call('members', {}, { node: node?.client ?? '', timeoutMs });
 }
 
-/** Returns the newest list of any voter. Throws if no voter responded: a removed node has only an outdated list. */
+/**
+ * Returns the newest list of any voter. Throws if no voter responded: a removed node has only an outdated
+ * list.
+ */
 function newestKnownMembers(
   { nodes }: ClusterReport,
   error: unknown,
@@ -115,12 +122,12 @@ function newestKnownMembers(
 }
 
 /**
- * Asks the leader to add or remove a member. Resolves when the change is committed, or when the node to be added turns
- * out not to be running.
+ * Asks the leader to add or remove a member. Resolves when the change is committed, or when the node to be
+ * added turns out not to be running.
  *
- * The request is retried, because the leader may fail before replicating it, or another change may be in progress.
- * `timeoutMs` limits the time without progress; it does not limit a new node's download of the data. `printNotice`
- * prints progress messages.
+ * The request is retried, because the leader may fail before replicating it, or another change may be in
+ * progress. `timeoutMs` limits the time without progress; it does not limit a new node's download of the
+ * data. `printNotice` prints progress messages.
  */
 export async function changeMembers(
   { out, connection, timeoutMs }: MemberContext,
@@ -175,7 +182,8 @@ export async function changeMembers(
       else if (timeout.aborted) throw unreachableMemberError(unreached);
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
-      // The client has repeated the request already, and a further call would not know that it may be applied.
+      // The client has repeated the request already, and a further call would not know that it may be
+      // applied.
       if (timeout.aborted || !isTransient(error) || error.outcome === 'unknown') {
         throw acceptedAt === null ? error : errorAfterCommit(error);
       }
@@ -185,7 +193,10 @@ export async function changeMembers(
   }
 }
 
-/** Asks the leader for the change. Repeats the request during `timeoutMs`, while it is rejected for a passing reason. */
+/**
+ * Asks the leader for the change. Repeats the request during `timeoutMs`, while it is rejected for a passing
+ * reason.
+ */
 export async function commitChange(
   { out, connection, timeoutMs }: MemberContext,
   change: CommittedChange,
@@ -230,8 +241,8 @@ function faultToleranceWarning(voters: number): string {
 }
 
 /**
- * Returns a cluster URL that lists the user's endpoints and all nodes that have responded. The user's endpoints alone
- * are not enough, because they may name only the node that is being removed.
+ * Returns a cluster URL that lists the user's endpoints and all nodes that have responded. The user's
+ * endpoints alone are not enough, because they may name only the node that is being removed.
  */
 function urlWithReachableNodes({ endpoints }: ConnectionSettings, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);
@@ -283,8 +294,8 @@ async function printJoinInstructions(
 }
 
 /**
- * A voter must be connected too: after a node has lost its data, its name is listed as a voter while it rejoins. A
- * replica must report that it has the data.
+ * A voter must be connected too: after a node has lost its data, its name is listed as a voter while it
+ * rejoins. A replica must report that it has the data.
  */
 function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): boolean {
   const members = currentMembers(report);
@@ -293,7 +304,8 @@ function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): bo
   if (member === undefined || type === 'remove') return member === undefined && type === 'remove';
   if (member.role !== 'replica') return member.role === 'voter' && member.linked;
   const status = report.nodes.find((node) => node.id === id)?.status ?? null;
-  // This machine may be unable to reach a replica in another site. Then the leader's connection to it has to do.
+  // This machine may be unable to reach a replica in another site. Then the leader's connection to it has to
+  // do.
   return member.linked && (status === null || (status.isReplica && status.stalenessMs !== null));
 }
 

@@ -101,7 +101,10 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   return member;
 }
 
-/** Returns a function that prints to standard error. A script gets the warnings, and a terminal the progress too. */
+/**
+ * Returns a function that prints to standard error. A script gets the warnings, and a terminal the progress
+ * too.
+ */
 function createNoticePrinter({ stderr }: Io): NoticePrinter {
   return (line, kind) => {
     if (kind === 'warning' || stderr.isTTY === true) stderr.write(`${line}\n`);

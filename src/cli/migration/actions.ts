@@ -93,8 +93,8 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
 }
 
 /**
- * etcd acknowledges a write up to 100 ms before it is in `snap/db`. While it runs, it keeps a spare file for its log, which
- * only a clean stop removes.
+ * etcd acknowledges a write up to 100 ms before it is in `snap/db`. While it runs, it keeps a spare file for
+ * its log, which only a clean stop removes.
  */
 function rejectUnclosedMember(database: string): void {
   const member = /^(.*[/\\])snap[/\\]db$/u.exec(absolutePath(database))?.[1];

@@ -1,5 +1,6 @@
 /**
- * Lists the keys that have a TTL, for an export. It uses the HTTP API, because etcd's does not show that time.
+ * Lists the keys that have a TTL, for an export. It uses the HTTP API, because etcd's does not show that
+ * time.
  */
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { withKeepAlive } from '../cluster/connection.ts';

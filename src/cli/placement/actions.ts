@@ -1,4 +1,6 @@
-/** The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it. */
+/**
+ * The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it.
+ */
 import { isDeepStrictEqual } from 'node:util';
 
 import type { ArgumentsOf } from '../../admin/client.ts';
@@ -31,7 +33,10 @@ export interface PlacementFlags {
 }
 
 const POLL_INTERVAL_MS = 100;
-/** A replica that has just reconnected gets a vote only after this time (server/cluster/placement/peer-stability.ts). */
+/**
+ * A replica that has just reconnected gets a vote only after this time
+ * (server/cluster/placement/peer-stability.ts).
+ */
 const STABLE_MS = 10_000;
 /** A leader hands over to a steady voter in a more preferred zone within about a second. */
 const LEADER_WAIT_MS = 3_000;
@@ -93,7 +98,10 @@ async function requestPlacement(
   return await clusterClient(context).call('place', params, { retryForMs: context.timeoutMs });
 }
 
-/** Waits until the voters match the committed placement and the leader has had time to move, and prints the result. */
+/**
+ * Waits until the voters match the committed placement and the leader has had time to move, and prints the
+ * result.
+ */
 async function awaitPlacement(context: PlacementContext, placement: Placement | null): Promise<void> {
   const timeout = AbortSignal.timeout(context.timeoutMs + STABLE_MS);
   let leaderTimeout: AbortSignal | null = null;

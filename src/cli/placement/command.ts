@@ -17,7 +17,10 @@ Examples:
   quorate placement set --voters a=3                        # nodes outside zone a are standbys
   quorate placement set --voters b=3 --dry-run              # check a switchover to b`;
 
-/** Returns the subcommands, to which the caller adds the flags of a client. `run` provides the cluster and the output. */
+/**
+ * Returns the subcommands, to which the caller adds the flags of a client. `run` provides the cluster and the
+ * output.
+ */
 export function addPlacementCommands(
   parent: Command,
   run: (command: Command, use: (context: PlacementContext) => Promise<void>) => Promise<void>,

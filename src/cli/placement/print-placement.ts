@@ -17,7 +17,9 @@ export interface PlacementView {
   readonly leader: string | null;
 }
 
-/** JSON is one object. Raw output has a line for each zone: its name, voters, replicas and share of the votes. */
+/**
+ * JSON is one object. Raw output has a line for each zone: its name, voters, replicas and share of the votes.
+ */
 export async function printPlacement(
   out: Output,
   { placement, members, leader }: PlacementView,

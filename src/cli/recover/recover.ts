@@ -56,12 +56,16 @@ export async function runRecover(
   await printResult({ out, repeatedFlags: `${bump}${connectionFlags}` }, result, before, Date.now());
 }
 
-/** How often an endpoint is asked again. Random balancing between two nodes then goes unnoticed once in 65,536 times. */
+/**
+ * How often an endpoint is asked again. Random balancing between two nodes then goes unnoticed once in 65,536
+ * times.
+ */
 const BALANCER_PROBES = 16;
 
 /**
- * Throws if an address leads to several nodes. The recovery would overlook survivors, and send steps that cannot be undone
- * to the wrong node. A path prefix is rejected too, because the nodes store the addresses of the survivors.
+ * Throws if an address leads to several nodes. The recovery would overlook survivors, and send steps that
+ * cannot be undone to the wrong node. A path prefix is rejected too, because the nodes store the addresses of
+ * the survivors.
  */
 async function requireOneNode(
   client: string,
@@ -88,8 +92,8 @@ export async function sendRecoveryRequest(
     return await nodeClient(connection).call('recover', params, { node: client, timeoutMs });
   } catch (error) {
     if (!QuorateError.is(error) || requestFailureKind(error) === 'malformed') throw error;
-    // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as lost.
-    // Nor must a node whose proxy has responded without passing the request on.
+    // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as
+    // lost. Nor must a node whose proxy has responded without passing the request on.
     const isIntercepted = isProxyError(error) && error.outcome === 'not-applied';
     if (error.code === 'UNAVAILABLE' && !isIntercepted) return null;
     const { message, details, outcome } = error;

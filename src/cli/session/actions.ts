@@ -25,8 +25,8 @@ async function* toSessionRows(sessions: AsyncIterable<SessionState>): AsyncGener
 }
 
 /**
- * After a lost response the SDK repeats a close, which then finds no session. So a session also counts as closed if it
- * was listed before and no longer is. The set is empty for a login that may not list sessions.
+ * After a lost response the SDK repeats a close, which then finds no session. So a session also counts as
+ * closed if it was listed before and no longer is. The set is empty for a login that may not list sessions.
  */
 async function listedIds(db: Db): Promise<ReadonlySet<bigint>> {
   const ids = new Set<bigint>();

@@ -22,7 +22,9 @@ import type { ProgressLine } from '../terminal/progress-line.ts';
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
 
-/** Prints the ranges that can be restored, and warns of gaps. Then rejects if a file is corrupt or missing. */
+/**
+ * Prints the ranges that can be restored, and warns of gaps. Then rejects if a file is corrupt or missing.
+ */
 export async function verifyArchive(
   out: Output,
   stderr: Writable,
@@ -47,7 +49,10 @@ export async function verifyArchive(
   );
 }
 
-/** Describes the revisions that are missing between two ranges of the same cluster. `ranges` is ordered oldest first. */
+/**
+ * Describes the revisions that are missing between two ranges of the same cluster. `ranges` is ordered oldest
+ * first.
+ */
 function* describeGaps(ranges: readonly ArchiveRange[]): Generator<string> {
   for (const [at, { first, logs, times }] of ranges.entries()) {
     const { clusterId } = first.last;

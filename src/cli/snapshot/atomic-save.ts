@@ -11,7 +11,10 @@ import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { manifestFields } from './verify-restore.ts';
 
-/** Saves a snapshot file atomically. `write` must call `writeSnapshotFile` with the temporary path that it is given. */
+/**
+ * Saves a snapshot file atomically. `write` must call `writeSnapshotFile` with the temporary path that it is
+ * given.
+ */
 export async function saveAtomically(
   out: Output | null,
   name: string,

@@ -27,7 +27,8 @@ export class FailureReporter {
 }
 
 /**
- * Converts a system error, such as ENOENT, to IO_FAILED. Otherwise it would be reported as a bug, with a stack trace.
+ * Converts a system error, such as ENOENT, to IO_FAILED. Otherwise it would be reported as a bug, with a
+ * stack trace.
  */
 export function toJobError(error: unknown): QuorateError {
   const isOfSystem = error instanceof Error && 'syscall' in error;

@@ -50,7 +50,9 @@ interface SaveFlags {
 const DEFAULT_KEEP = 28;
 const parseInterval = quantityParser('duration', UNITS.duration.s, 7 * UNITS.duration.d);
 
-/** Parses a time with its zone. A time without one is rejected, because it could mean UTC or the local time. */
+/**
+ * Parses a time with its zone. A time without one is rejected, because it could mean UTC or the local time.
+ */
 function parseTime(text: string): number {
   const day =
     /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text)?.[1] ?? '';

@@ -5,8 +5,8 @@ import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 
 /**
- * Minimum idle timeout of a snapshot's download. While a node prepares the snapshot, it sends only one interim response
- * per second. A shorter timeout could expire between two of them.
+ * Minimum idle timeout of a snapshot's download. While a node prepares the snapshot, it sends only one
+ * interim response per second. A shorter timeout could expire between two of them.
  */
 const MIN_IDLE_TIMEOUT_MS = 3_000;
 
@@ -25,7 +25,9 @@ export interface DownloadOptions {
   readonly follower?: ClusterReportPoller;
 }
 
-/** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
+/**
+ * Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it.
+ */
 export function downloadSnapshot(client: string, options: DownloadOptions): AsyncGenerator<Uint8Array> {
   const timeoutMs = Math.max(options.timeoutMs, MIN_IDLE_TIMEOUT_MS);
   const params = {

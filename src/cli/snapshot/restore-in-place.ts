@@ -1,4 +1,7 @@
-/** `snapshot restore --data`: replaces the corrupt data of a single node with a backup, or with what can be salvaged. */
+/**
+ * `snapshot restore --data`: replaces the corrupt data of a single node with a backup, or with what can be
+ * salvaged.
+ */
 import type { Writable } from 'node:stream';
 
 import { restoreInPlace } from '../../server/restore/backups/in-place.ts';

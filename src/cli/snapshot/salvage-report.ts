@@ -8,7 +8,9 @@ export function describeDataLoss({ ignoredCorruption, losses }: SalvagedState): 
   return [...ignoredCorruption.map((corruption) => `skipped corrupt data: ${corruption}`), ...losses];
 }
 
-/** Closes the state and throws CORRUPT if it may lack acknowledged writes. `consent` says how to accept that. */
+/**
+ * Closes the state and throws CORRUPT if it may lack acknowledged writes. `consent` says how to accept that.
+ */
 export function requireNoDataLoss(salvaged: SalvagedState, consent: string): void {
   if (salvaged.losses.length === 0) return;
   const { revision, keyCount } = salvaged.machine;

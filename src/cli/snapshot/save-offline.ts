@@ -1,6 +1,6 @@
 /**
- * `snapshot save --data`: creates a snapshot from the data directory of a stopped node. This works even if the cluster
- * has lost its quorum.
+ * `snapshot save --data`: creates a snapshot from the data directory of a stopped node. This works even if
+ * the cluster has lost its quorum.
  */
 import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -87,8 +87,8 @@ async function salvageDataDirectory(
 }
 
 /**
- * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file itself
- * does not record this.
+ * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file
+ * itself does not record this.
  */
 function describeContents(salvaged: SalvagedState): string {
   const { machine, forkedAt, origin, committedIndex, losses } = salvaged;

@@ -1,4 +1,7 @@
-/** `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until interrupted. */
+/**
+ * `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until
+ * interrupted.
+ */
 import path from 'node:path';
 import type { Logger } from 'pino';
 
@@ -36,14 +39,14 @@ export interface BackupSchedule {
 }
 
 /**
- * Initial delay before a failed save is retried. Each attempt may transfer all data, so the delay doubles after each
- * failure, up to the regular interval between saves.
+ * Initial delay before a failed save is retried. Each attempt may transfer all data, so the delay doubles
+ * after each failure, up to the regular interval between saves.
  */
 const RETRY_MS = 30_000;
 
 /**
- * Saves snapshots until it is interrupted. Rejects only if the directory cannot be used at the start. Later failures are
- * retried, and reported once for each error code.
+ * Saves snapshots until it is interrupted. Rejects only if the directory cannot be used at the start. Later
+ * failures are retried, and reported once for each error code.
  */
 export async function savePeriodically(
   out: Output,
@@ -108,7 +111,10 @@ class ScheduledSnapshots {
   #saveFailure: QuorateError | null = null;
   /** Why the newest state cannot be restored; null if it can. */
   #loss: QuorateError | null = null;
-  /** The pause between a loss and the snapshot that repairs it. It doubles until a snapshot lasts for a whole interval. */
+  /**
+   * The pause between a loss and the snapshot that repairs it. It doubles until a snapshot lasts for a whole
+   * interval.
+   */
   #repairDelayMs = 0;
 
   constructor(parts: ScheduledSnapshotsParts, newest: SnapshotInfo | undefined) {

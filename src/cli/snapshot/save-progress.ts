@@ -8,7 +8,9 @@ import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
 const MIB = 1024 * 1024;
 const REFRESH_MS = 250;
 
-/** Shows the current step with the elapsed time, also while no bytes arrive, until the result is disposed of. */
+/**
+ * Shows the current step with the elapsed time, also while no bytes arrive, until the result is disposed of.
+ */
 export function showProgressIfSlow(stderr: OutputStream, step: () => string): Disposable {
   const line = new ProgressLine(stderr, PROGRESS_DELAY_MS);
   const begunAt = performance.now();

@@ -31,7 +31,9 @@ export async function saveSnapshot(
   return manifest;
 }
 
-/** Makes the backup count for `doctor` and the alerts. A local snapshot may be of any age, and does not count. */
+/**
+ * Makes the backup count for `doctor` and the alerts. A local snapshot may be of any age, and does not count.
+ */
 async function confirmBackup(client: string, options: DownloadOptions): Promise<void> {
   if (options.isLocal !== true) await reportOutcome(client, 'saved', options);
 }
@@ -67,8 +69,8 @@ export async function saveToStandardOutput(output: SnapshotOutput, options: Down
 }
 
 /**
- * Returns the client addresses of the reachable nodes. Followers come first, to keep load off the leader. For a local
- * snapshot, the node that has applied most comes first.
+ * Returns the client addresses of the reachable nodes. Followers come first, to keep load off the leader. For
+ * a local snapshot, the node that has applied most comes first.
  */
 export async function findSnapshotSources({
   connection,
@@ -86,7 +88,10 @@ export async function findSnapshotSources({
   return [...new Set([...followers, ...up])].map(({ client }) => client);
 }
 
-/** Passes the download from one node after another to `save`, until it succeeds. `client` is that node's address. */
+/**
+ * Passes the download from one node after another to `save`, until it succeeds. `client` is that node's
+ * address.
+ */
 async function downloadFromAnyNode<Saved>(
   options: DownloadOptions,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<Saved>,

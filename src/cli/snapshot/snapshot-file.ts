@@ -13,8 +13,8 @@ const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
 /**
- * Resolves when the file is durable and verified. Rejects with INVALID_ARGUMENT if it cannot be created, with IO_FAILED
- * or CORRUPT, or with the error of `pieces`.
+ * Resolves when the file is durable and verified. Rejects with INVALID_ARGUMENT if it cannot be created, with
+ * IO_FAILED or CORRUPT, or with the error of `pieces`.
  */
 export async function writeSnapshotFile(
   file: string,
@@ -28,8 +28,9 @@ export async function writeSnapshotFile(
 }
 
 /**
- * Yields what the file holds, and ends when all of it is durable. A part is valid until the next one is requested. Writes
- * and reads reach only the page cache, and take less time than handing them to another thread would.
+ * Yields what the file holds, and ends when all of it is durable. A part is valid until the next one is
+ * requested. Writes and reads reach only the page cache, and take less time than handing them to another
+ * thread would.
  */
 async function* writeAndReadBack(
   target: FileHandle,

@@ -40,8 +40,8 @@ export class SnapshotOutput {
   }
 
   /**
-   * Writes a snapshot file and checks it on the way. The last piece is held back until the check has passed, so the
-   * output of a failed command is never a valid snapshot.
+   * Writes a snapshot file and checks it on the way. The last piece is held back until the check has passed,
+   * so the output of a failed command is never a valid snapshot.
    */
   async write(pieces: AsyncIterable<Uint8Array>): Promise<void> {
     let held: Uint8Array = new Uint8Array(0);
@@ -84,7 +84,10 @@ export class SnapshotOutput {
     });
   }
 
-  /** Rejects with IO_FAILED if `write` fails. Unlike for other commands, a reader that has exited is a failure. */
+  /**
+   * Rejects with IO_FAILED if `write` fails. Unlike for other commands, a reader that has exited is a
+   * failure.
+   */
   async #orFail(write: () => void | Promise<void>): Promise<void> {
     try {
       await write();

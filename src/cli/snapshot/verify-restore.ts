@@ -173,8 +173,8 @@ function describeRestoredAccess({ access }: NewCluster): string {
 }
 
 /**
- * Rethrows `error`. A disk error gets a new hint that suggests another `--dir`, because its original hint is meant
- * for a running node.
+ * Rethrows `error`. A disk error gets a new hint that suggests another `--dir`, because its original hint is
+ * meant for a running node.
  */
 function rethrowWithOutputHint(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;

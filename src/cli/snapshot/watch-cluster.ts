@@ -1,4 +1,7 @@
-/** The loop of a backup job that looks for a recovered cluster, and tells the nodes the state of its directory. */
+/**
+ * The loop of a backup job that looks for a recovered cluster, and tells the nodes the state of its
+ * directory.
+ */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
 import type { LogArchiver } from '../../server/restore/archive/log-archiver.ts';

@@ -1,5 +1,6 @@
 /**
- * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be missing.
+ * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be
+ * missing.
  */
 import { type Command, Option } from 'commander';
 
@@ -23,7 +24,10 @@ const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
   history: 'History:',
 };
 
-/** The options that the help shows without `--all`: the ten usual settings, and the options that are no settings. */
+/**
+ * The options that the help shows without `--all`: the ten usual settings, and the options that are no
+ * settings.
+ */
 const USUAL_OPTIONS = new Set(
   'id data cluster peers standalone zone log-level client advertise tls config output'.split(' '),
 );

@@ -1,4 +1,6 @@
-/** The log of a node or backup job, on standard error. A log that cannot be written never stops the process. */
+/**
+ * The log of a node or backup job, on standard error. A log that cannot be written never stops the process.
+ */
 import { write, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
@@ -19,8 +21,8 @@ const RETRY_MS = 1_000;
 const LOG_FLUSH_MS = 1_000;
 
 /**
- * Runs a service, and logs its Node.js warnings and its fatal error or crash. On a terminal or with a silent log, the
- * error is thrown instead, to be printed like that of any command.
+ * Runs a service, and logs its Node.js warnings and its fatal error or crash. On a terminal or with a silent
+ * log, the error is thrown instead, to be printed like that of any command.
  */
 export async function runWithLog(
   settings: LogSettings,
@@ -54,8 +56,8 @@ export async function runWithLog(
 }
 
 /**
- * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 terminates the
- * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
+ * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2
+ * terminates the process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
  */
 function ignoreUserSignals(log: Logger): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) {
@@ -64,8 +66,8 @@ function ignoreUserSignals(log: Logger): void {
 }
 
 /**
- * Returns the stream for the log, which never blocks the event loop. Node.js itself writes synchronously to terminals
- * and files, so a halted terminal (Ctrl-S) or a hanging disk would stop the node.
+ * Returns the stream for the log, which never blocks the event loop. Node.js itself writes synchronously to
+ * terminals and files, so a halted terminal (Ctrl-S) or a hanging disk would stop the node.
  */
 export function createLogStream({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): Writable {
   for (const stream of [stdout, stderr]) {
@@ -75,8 +77,9 @@ export function createLogStream({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'
 }
 
 /**
- * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is retried. Lines that
- * still wait when the process exits, as after an uncaught exception, are written then, unless the file hangs.
+ * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is retried.
+ * Lines that still wait when the process exits, as after an uncaught exception, are written then, unless the
+ * file hangs.
  */
 function createAsyncStderrStream(): Writable {
   let begunAtMs = 0;

@@ -10,8 +10,9 @@ import { errorWithHint } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 
 /**
- * Returns the settings of the next start, or rejects as that start would. `config` is the value of `--config`. Flags,
- * environment variables and settings that were read from a pipe are assumed to stay the same.
+ * Returns the settings of the next start, or rejects as that start would. `config` is the value of
+ * `--config`. Flags, environment variables and settings that were read from a pipe are assumed to stay the
+ * same.
  */
 export async function readNextSettings(
   input: SettingsInput,

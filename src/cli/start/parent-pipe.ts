@@ -10,8 +10,8 @@ export class ParentPipe {
   #listener: ((peers: readonly string[]) => void) | null = null;
 
   /**
-   * From now on, this process exits when its parent does. The node does not transfer leadership first, because all
-   * other nodes exit at the same time.
+   * From now on, this process exits when its parent does. The node does not transfer leadership first,
+   * because all other nodes exit at the same time.
    */
   constructor() {
     this.#pipe.on('error', () => process.exit(EXIT.failed));
@@ -23,7 +23,10 @@ export class ParentPipe {
     this.#pipe.unref();
   }
 
-  /** Calls `listener` for each `partition` and `heal` of the demo, with the peers that this node must not reach. */
+  /**
+   * Calls `listener` for each `partition` and `heal` of the demo, with the peers that this node must not
+   * reach.
+   */
   onPartition(listener: (peers: readonly string[]) => void): void {
     this.#listener = listener;
     if (this.#isolatedFrom.length > 0) listener(this.#isolatedFrom);

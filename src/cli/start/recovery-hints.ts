@@ -1,5 +1,6 @@
 /**
- * Builds error hints with recovery commands, for a node that cannot start because its data or certificates are missing.
+ * Builds error hints with recovery commands, for a node that cannot start because its data or certificates
+ * are missing.
  */
 
 import path from 'node:path';
@@ -14,7 +15,8 @@ import { withHint } from '../terminal/format-error.ts';
 import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
 
 /**
- * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors unchanged.
+ * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors
+ * unchanged.
  */
 export function withRecoveryHint(
   error: QuorateError,
@@ -29,8 +31,9 @@ export function withRecoveryHint(
 }
 
 /**
- * Returns a hint with the `quorate certs` command that issues this node's certificate. The user must run that command
- * where the cluster's `ca.key` is. Elsewhere it would create a new CA, which the other nodes do not trust.
+ * Returns a hint with the `quorate certs` command that issues this node's certificate. The user must run that
+ * command where the cluster's `ca.key` is. Elsewhere it would create a new CA, which the other nodes do not
+ * trust.
  */
 function certsCommandHint({ id, peers, tls }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);
@@ -57,8 +60,8 @@ function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
 }
 
 /**
- * Reconstructs the `quorate start` command line that the user typed, for use in hints. Settings that came from
- * environment variables or files are left out.
+ * Reconstructs the `quorate start` command line that the user typed, for use in hints. Settings that came
+ * from environment variables or files are left out.
  */
 export function commandLineOf(command: Command): string {
   const words = command.options.flatMap((option) => {

@@ -29,7 +29,9 @@ const RETRY_FOR_MS = 60_000;
 const RETRY_INTERVAL_MS = 1_000;
 
 export interface StartCommandOptions {
-  /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
+  /**
+   * If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent.
+   */
   readonly exitWithParent: boolean;
   /** The command line that started the node. */
   readonly commandLine: string;
@@ -59,7 +61,8 @@ async function runNode(
   tuneV8(computeMemoryAllocation(settings.memoryBytes).garbage);
   logSettings(settings, log);
   ignoreStdoutErrors(io, log);
-  // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
+  // Install the signal handlers before the node starts, so that a signal during startup also stops it
+  // gracefully.
   using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
   const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
@@ -91,15 +94,16 @@ interface StartRetryOptions extends StartCommandOptions {
 }
 
 /**
- * Starts the node, and tries again while its address, a host name or a file is not there yet, as at boot. Returns null
- * if a signal has interrupted the waiting.
+ * Starts the node, and tries again while its address, a host name or a file is not there yet, as at boot.
+ * Returns null if a signal has interrupted the waiting.
  */
 async function startNodeWithRetries(
   settings: NodeSettings,
   log: Logger,
   { stopping, retryForMs, commandLine, readNextSettings }: StartRetryOptions,
 ): Promise<RunningNode | null> {
-  // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
+  // The server code is imported only now, so that errors in the settings are reported without waiting for it
+  // to load.
   const { openNode } = await import('../../server/node/open-node.ts');
   const until = performance.now() + retryForMs;
   let logged = '';
@@ -122,11 +126,11 @@ async function startNodeWithRetries(
 }
 
 /**
- * Returns a function that reports whether SIGHUP should stop the node. It should only if the node was started on a
- * terminal. Without a terminal, SIGHUP usually means something else, such as log rotation.
+ * Returns a function that reports whether SIGHUP should stop the node. It should only if the node was started
+ * on a terminal. Without a terminal, SIGHUP usually means something else, such as log rotation.
  *
- * This rule also makes `nohup` work. Node.js discards the "ignore SIGHUP" setting that it inherits from `nohup`, but
- * `nohup` also redirects the standard streams away from the terminal.
+ * This rule also makes `nohup` work. Node.js discards the "ignore SIGHUP" setting that it inherits from
+ * `nohup`, but `nohup` also redirects the standard streams away from the terminal.
  */
 function createSighupFilter(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.
@@ -140,15 +144,18 @@ function createSighupFilter(log: Logger): () => boolean {
 }
 
 /**
- * Keeps the node running if standard output cannot be written, as with a closed pipe or a full disk. This replaces the
- * handler in run-process.ts, which would end the process.
+ * Keeps the node running if standard output cannot be written, as with a closed pipe or a full disk. This
+ * replaces the handler in run-process.ts, which would end the process.
  */
 function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');
   stdout.on('error', ({ message }) => log.warn({ reason: message }, 'failed to write the ready line'));
 }
 
-/** Debian maps a host's own name to 127.0.1.1. This is not an error, because all peers and clients may be local. */
+/**
+ * Debian maps a host's own name to 127.0.1.1. This is not an error, because all peers and clients may be
+ * local.
+ */
 function warnIfResolvedToLoopback(log: Logger, flag: string, host: string, bound: Endpoint): void {
   if (isLoopback(host) || !isLoopback(bound.host)) return;
   log.warn(

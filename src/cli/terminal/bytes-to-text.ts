@@ -12,12 +12,18 @@ export function tryDecodeUtf8(bytes: Uint8Array): string | null {
   }
 }
 
-/** Converts bytes to a JSON value, as the HTTP API does: a string if they are valid UTF-8, otherwise `{ "b64": … }`. */
+/**
+ * Converts bytes to a JSON value, as the HTTP API does: a string if they are valid UTF-8, otherwise
+ * `{ "b64": … }`.
+ */
 export function bytesToJson(bytes: Uint8Array): string | { readonly b64: string } {
   return tryDecodeUtf8(bytes) ?? { b64: Buffer.from(bytes).toString('base64') };
 }
 
-/** Formats bytes for one line of a terminal: control characters are escaped, and invalid UTF-8 is shown as base64. */
+/**
+ * Formats bytes for one line of a terminal: control characters are escaped, and invalid UTF-8 is shown as
+ * base64.
+ */
 export function bytesToPrintableText(bytes: Uint8Array): string {
   const text = tryDecodeUtf8(bytes);
   if (text === null) return `b64:${Buffer.from(bytes).toString('base64')}`;
@@ -29,7 +35,10 @@ export function toPrintableText(text: string): string {
   return bytesToPrintableText(Buffer.from(text));
 }
 
-/** Escapes control characters except line breaks. Used for error messages, which may quote text from other clients. */
+/**
+ * Escapes control characters except line breaks. Used for error messages, which may quote text from other
+ * clients.
+ */
 export function escapeKeepingNewlines(text: string): string {
   return text.split('\n').map(escapeControlCharacters).join('\n');
 }
@@ -37,7 +46,9 @@ export function escapeKeepingNewlines(text: string): string {
 /** Matches an ANSI style sequence, as `colorize` in format-error.ts adds for colors and bold text. */
 const STYLE = new RegExp(`(${String.fromCharCode(0x1b)}\\[\\d+m)`, 'u');
 
-/** Escapes all control characters in a line except ANSI style sequences, so that it cannot move the cursor. */
+/**
+ * Escapes all control characters in a line except ANSI style sequences, so that it cannot move the cursor.
+ */
 export function escapeKeepingStyles(text: string): string {
   return text
     .split(STYLE)
@@ -46,8 +57,8 @@ export function escapeKeepingStyles(text: string): string {
 }
 
 /**
- * Returns single-line JSON that is safe to print on a terminal. It also escapes the control and formatting characters
- * above U+001F, which `JSON.stringify` leaves as they are.
+ * Returns single-line JSON that is safe to print on a terminal. It also escapes the control and formatting
+ * characters above U+001F, which `JSON.stringify` leaves as they are.
  */
 export function toPrintableJson(value: unknown): string {
   return JSON.stringify(value).replace(CONTROL_CHARACTERS, (character) =>

@@ -1,7 +1,7 @@
 /**
- * Avoids a crash at exit after the user has closed the terminal. At exit, Node.js restores the terminal's settings, and
- * aborts if the terminal is gone. Node.js skips that step for closed file descriptors, so this file closes the
- * terminal's descriptors first.
+ * Avoids a crash at exit after the user has closed the terminal. At exit, Node.js restores the terminal's
+ * settings, and aborts if the terminal is gone. Node.js skips that step for closed file descriptors, so this
+ * file closes the terminal's descriptors first.
  */
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';

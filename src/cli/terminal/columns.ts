@@ -3,11 +3,17 @@ import { tableWidth } from './table.ts';
 
 export interface Column {
   readonly name: string;
-  /** On a narrow terminal the columns with the highest rank are left out first. Columns without a rank always stay. */
+  /**
+   * On a narrow terminal the columns with the highest rank are left out first. Columns without a rank always
+   * stay.
+   */
   readonly rank?: number;
 }
 
-/** Returns the indexes of the columns that fit, without those that are empty in every row. `rows` has the cells of all columns. */
+/**
+ * Returns the indexes of the columns that fit, without those that are empty in every row. `rows` has the
+ * cells of all columns.
+ */
 export function selectFittingColumns(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],

@@ -57,10 +57,15 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   ABORTED: EXIT.interrupted,
 };
 
-/** Errors that keep their own exit code if the outcome is unknown. None of them implies that nothing was changed. */
+/**
+ * Errors that keep their own exit code if the outcome is unknown. None of them implies that nothing was
+ * changed.
+ */
 const KEEPS_EXIT_CODE: ReadonlySet<ErrorCode> = new Set(['ABORTED', 'LOCK_LOST', 'IO_FAILED', 'INTERNAL']);
 
-/** Returns the exit code for an error. `EXIT.unknown` tells a script to check the result before it retries. */
+/**
+ * Returns the exit code for an error. `EXIT.unknown` tells a script to check the result before it retries.
+ */
 export function exitCodeOf(error: QuorateError): ExitCode {
   if (error.outcome === 'unknown' && !KEEPS_EXIT_CODE.has(error.code)) return EXIT.unknown;
   return BY_CODE[error.code] ?? EXIT.failed;

@@ -14,8 +14,8 @@ import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wir
 import type { Io } from './io.ts';
 
 /**
- * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
- * copied to a temporary file that only this user can read.
+ * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes
+ * are first copied to a temporary file that only this user can read.
  */
 export async function withInputFile<Result>(
   { stdin }: Io,
@@ -59,7 +59,10 @@ function throwCopyError(cause: unknown): never {
   throw fileError('IO_FAILED', `failed to copy the input to ${tmpdir()}`, cause);
 }
 
-/** Writes a file that only its owner can read. A file of that name is replaced only once the new one is complete. */
+/**
+ * Writes a file that only its owner can read. A file of that name is replaced only once the new one is
+ * complete.
+ */
 export async function replaceFile(name: string, content: string | AsyncIterable<string>): Promise<void> {
   const file = await realpath(name).catch(() => name);
   const found = await stat(file).catch(() => null);

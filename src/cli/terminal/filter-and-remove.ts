@@ -12,7 +12,8 @@ export async function* filterByPrincipal<Row extends { readonly principal: strin
 const BATCH_SIZE = 64;
 
 /**
- * Calls `end` for each row, `BATCH_SIZE` at a time. Returns how many calls returned true, meaning that the row existed.
+ * Calls `end` for each row, `BATCH_SIZE` at a time. Returns how many calls returned true, meaning that the
+ * row existed.
  */
 export async function removeInBatches<Row>(
   rows: AsyncIterable<Row>,

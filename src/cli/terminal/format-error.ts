@@ -35,8 +35,8 @@ function redactPasswords(message: string): string {
 }
 
 /**
- * Returns the hint for an error. If it is unknown whether a write took effect, the hint suggests `quorate resolve`,
- * which finds that out. This replaces the error's own hint.
+ * Returns the hint for an error. If it is unknown whether a write took effect, the hint suggests
+ * `quorate resolve`, which finds that out. This replaces the error's own hint.
  */
 function hintOf(error: QuorateError, clusterFlags: string): string | undefined {
   const { operation, hint } = error.details;

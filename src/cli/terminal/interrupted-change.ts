@@ -1,4 +1,7 @@
-/** Lets a command that handles no signals itself say, when it is interrupted, that its change may have taken effect. */
+/**
+ * Lets a command that handles no signals itself say, when it is interrupted, that its change may have taken
+ * effect.
+ */
 import { QuorateError } from '../../wire/errors.ts';
 import { EXIT } from './exit-codes.ts';
 
@@ -11,7 +14,10 @@ export function markChangeSent(hint: string | undefined): void {
   onChangeSent?.(hint);
 }
 
-/** From the first change until the returned function is called, a signal calls `print` and terminates the process. */
+/**
+ * From the first change until the returned function is called, a signal calls `print` and terminates the
+ * process.
+ */
 export function reportInterruptedChange(print: (error: QuorateError) => void): () => void {
   let lastHint: string | undefined;
   const onSignal = (): void => {

@@ -1,5 +1,6 @@
 /**
- * The interface through which a command accesses its process, such as the standard streams. Tests substitute a fake.
+ * The interface through which a command accesses its process, such as the standard streams. Tests substitute
+ * a fake.
  */
 import type { Readable, Writable } from 'node:stream';
 
@@ -36,8 +37,8 @@ export async function writeWithBackpressure(stream: Writable, chunk: string | Ui
 }
 
 /**
- * Waits until the stream's buffer is flushed, for at most `withinMs`. At exit, Node.js discards buffered output that
- * did not fit into a pipe.
+ * Waits until the stream's buffer is flushed, for at most `withinMs`. At exit, Node.js discards buffered
+ * output that did not fit into a pipe.
  */
 export async function waitForFlush(stream: Writable, withinMs: number): Promise<void> {
   if (stream.writableLength === 0 || stream.destroyed) return;

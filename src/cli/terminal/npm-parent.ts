@@ -1,6 +1,6 @@
 /**
- * `npx` and `npm run` start a command through a shell, and pass SIGTERM and SIGINT on to that shell. What the command
- * receives depends on the shell:
+ * `npx` and `npm run` start a command through a shell, and pass SIGTERM and SIGINT on to that shell. What the
+ * command receives depends on the shell:
  *
  *   it waits for the command, as dash does    nothing: SIGTERM terminates only the shell
  *   it has become the command (`exec`)        Ctrl-C twice: from the terminal, and from npm

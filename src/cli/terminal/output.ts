@@ -19,7 +19,10 @@ export interface OutputRow {
 export interface OutputOptions {
   readonly format: OutputFormat;
   readonly color: boolean;
-  /** Whether `Output.printOne` ends raw bytes with a newline. If false, a stored value is printed exactly as it is. */
+  /**
+   * Whether `Output.printOne` ends raw bytes with a newline. If false, a stored value is printed exactly as
+   * it is.
+   */
   readonly lines: boolean;
   /** After this aborts, writes reject and print nothing. */
   readonly signal?: AbortSignal;
@@ -28,8 +31,8 @@ export interface OutputOptions {
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
 const MAX_BUFFERED_ROWS = 200;
 /**
- * Maximum number of characters that are buffered to find the column widths. At this limit, printing starts even if
- * fewer than `MAX_BUFFERED_ROWS` rows were read.
+ * Maximum number of characters that are buffered to find the column widths. At this limit, printing starts
+ * even if fewer than `MAX_BUFFERED_ROWS` rows were read.
  */
 const MAX_BUFFERED_CHARACTERS = 1024 * 1024;
 
@@ -61,7 +64,8 @@ export class Output {
   }
 
   /**
-   * Prints one result. In table format, it prints a one-row table if `columns` is given, and otherwise a plain line.
+   * Prints one result. In table format, it prints a one-row table if `columns` is given, and otherwise a
+   * plain line.
    */
   async printOne(row: OutputRow, columns: readonly string[] = []): Promise<void> {
     if (this.format === 'json') return await this.write(`${toPrintableJson(row.json)}\n`);
@@ -71,8 +75,8 @@ export class Output {
   }
 
   /**
-   * Prints a stream of results, one line each, and returns their number. Table cells are truncated to fit `width`,
-   * which defaults to the width of the terminal.
+   * Prints a stream of results, one line each, and returns their number. Table cells are truncated to fit
+   * `width`, which defaults to the width of the terminal.
    */
   async printMany(
     columns: readonly string[],

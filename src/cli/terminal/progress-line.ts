@@ -1,4 +1,7 @@
-/** Shows progress on standard error: in one line that is rewritten on a terminal, and otherwise in a few lines. */
+/**
+ * Shows progress on standard error: in one line that is rewritten on a terminal, and otherwise in a few
+ * lines.
+ */
 import type { OutputStream } from './io.ts';
 
 const INTERVAL_MS = { terminal: 200, file: 5_000 } as const;

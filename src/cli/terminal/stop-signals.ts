@@ -8,7 +8,10 @@ const REPEATED_WITHIN_MS = isRunByNpm ? 500 : 0;
 
 const stdoutClosedController = new AbortController();
 
-/** Aborts when standard output has lost its reader, as in `scan | head`, so that commands can stop producing output. */
+/**
+ * Aborts when standard output has lost its reader, as in `scan | head`, so that commands can stop producing
+ * output.
+ */
 export const stdoutClosed: AbortSignal = stdoutClosedController.signal;
 
 export function markStdoutClosed(): void {
@@ -16,15 +19,19 @@ export function markStdoutClosed(): void {
 }
 
 export interface StopSignalsOptions {
-  /** Synchronous cleanup that runs if the process exits before the graceful stop is complete, as on a second Ctrl-C. */
+  /**
+   * Synchronous cleanup that runs if the process exits before the graceful stop is complete, as on a second
+   * Ctrl-C.
+   */
   readonly onForcedExit?: () => void;
   /** Whether SIGHUP counts as a request to stop. */
   readonly stopsOnSighup?: () => boolean;
 }
 
 /**
- * Turns SIGTERM, SIGINT, SIGHUP and a closed standard output into a request to stop gracefully. A second SIGTERM or
- * SIGINT terminates the process immediately. A second SIGHUP does not, because closing a terminal may send two.
+ * Turns SIGTERM, SIGINT, SIGHUP and a closed standard output into a request to stop gracefully. A second
+ * SIGTERM or SIGINT terminates the process immediately. A second SIGHUP does not, because closing a terminal
+ * may send two.
  */
 export class StopSignals implements Disposable {
   /** Resolves with the first signal, or with SIGPIPE if nothing reads the output any more. */

@@ -8,8 +8,8 @@ const GAP = '  ';
 /** A column is never narrowed to fewer characters than this. */
 const MIN_COLUMN_WIDTH = 12;
 /**
- * Maximum width to which a column is padded if the output is not a terminal. A longer cell is printed in full, and
- * shifts the rest of its row.
+ * Maximum width to which a column is padded if the output is not a terminal. A longer cell is printed in
+ * full, and shifts the rest of its row.
  */
 const MAX_PADDED_WIDTH = 100;
 
@@ -57,7 +57,10 @@ function shrinkToFit(widths: number[], width: number): number[] {
   return widths;
 }
 
-/** Formats one table row, padding each cell to its column's width. Longer cells are cut only if `width` is finite. */
+/**
+ * Formats one table row, padding each cell to its column's width. Longer cells are cut only if `width` is
+ * finite.
+ */
 export function formatTableRow(
   cells: readonly string[],
   widths: readonly number[],
@@ -76,7 +79,10 @@ export function formatTableRow(
     .trimEnd();
 }
 
-/** Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in two. */
+/**
+ * Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in
+ * two.
+ */
 const characters = new Intl.Segmenter();
 
 /** Removes a cell's colors and shortens it to `cellWidth` terminal columns, with an ellipsis at the end. */

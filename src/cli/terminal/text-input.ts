@@ -24,7 +24,10 @@ export async function readTextBytes(file: string, what: string): Promise<Uint8Ar
   throw invalidArgumentError(`${file} exceeds ${MAX_TEXT_BYTES} bytes`);
 }
 
-/** Decodes and parses a text. If that fails for a file of another known kind, the error says what to do with it. */
+/**
+ * Decodes and parses a text. If that fails for a file of another known kind, the error says what to do with
+ * it.
+ */
 export function parseText<Parsed>(
   bytes: Uint8Array,
   { name, encodingHint = ENCODING_HINT }: { readonly name: string; readonly encodingHint?: string },

@@ -6,7 +6,10 @@ import { clusterClient } from '../cluster/cluster-client.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Output } from '../terminal/output.ts';
 
-/** Asks the leader to transfer leadership to node `to`, and prints the result. Without `to`, the leader chooses. */
+/**
+ * Asks the leader to transfer leadership to node `to`, and prints the result. Without `to`, the leader
+ * chooses.
+ */
 export async function transferLeadership(
   out: Output,
   connection: ConnectionSettings,
@@ -15,8 +18,8 @@ export async function transferLeadership(
   timeoutMs: number,
 ): Promise<void> {
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
-  // Reject a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
-  // itself would accept it as a target.
+  // Reject a target node that is not serving clients. Such a node may still vote and acknowledge entries, so
+  // the leader itself would accept it as a target.
   if (target !== null && target.phase !== 'serving') {
     throw new QuorateError('TRANSFER_REJECTED', `${to} is ${target.phase}: ${target.waitingFor}`);
   }

@@ -38,8 +38,8 @@ export async function compact(db: Db, out: Output, revision: number | undefined)
 
 async function compactAll(db: Db): Promise<CompactResult> {
   const { revision } = await db.txn({ do: [] });
-  // Compact to the current revision plus one. Compacting only to the current revision would keep the old value that the
-  // latest write replaced.
+  // Compact to the current revision plus one. Compacting only to the current revision would keep the old
+  // value that the latest write replaced.
   const compactRevision = revision + 1;
   return await db.compact(compactRevision).catch((error: unknown) => {
     // COMPACTED means that the history was already discarded up to this revision, which counts as success.
@@ -59,7 +59,10 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
   await out.printOne({ json: { outcome, revision }, raw: String(revision), cells });
 }
 
-/** Parses a transaction from JSON. Its fields are not validated here, because the SDK checks every name and type. */
+/**
+ * Parses a transaction from JSON. Its fields are not validated here, because the SDK checks every name and
+ * type.
+ */
 function parseTxn(text: string): Txn {
   try {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
@@ -71,8 +74,9 @@ function parseTxn(text: string): Txn {
 }
 
 /**
- * A `JSON.parse` reviver for the types that JSON lacks: bytes, 64-bit integers and fencing tokens. In the input, a
- * fencing token is written as the key of the lock's holder. As in all commands, a range has the keys of locks and queues.
+ * A `JSON.parse` reviver for the types that JSON lacks: bytes, 64-bit integers and fencing tokens. In the
+ * input, a fencing token is written as the key of the lock's holder. As in all commands, a range has the keys
+ * of locks and queues.
  */
 function reviveTxnValue(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return parseFence(value);
@@ -83,7 +87,10 @@ function reviveTxnValue(name: string, value: unknown): unknown {
   return ['scan', 'count', 'delete'].includes(name) ? { includeInternal: true, ...value } : value;
 }
 
-/** Decodes `{"b64": …}` strictly. `Buffer.from` alone would skip invalid characters and return the wrong bytes. */
+/**
+ * Decodes `{"b64": …}` strictly. `Buffer.from` alone would skip invalid characters and return the wrong
+ * bytes.
+ */
 function decodeBase64({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
   const bytes = Buffer.from(typeof b64 === 'string' ? b64 : '', 'base64');
   if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);

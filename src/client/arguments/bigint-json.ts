@@ -1,6 +1,6 @@
 /**
- * Adds a `toJSON` method that writes the result's bigint fields as decimal strings, because `JSON.stringify` throws on
- * a bigint. The fields themselves stay bigints.
+ * Adds a `toJSON` method that writes the result's bigint fields as decimal strings, because `JSON.stringify`
+ * throws on a bigint. The fields themselves stay bigints.
  */
 export function withBigintJson<T extends object>(result: T): T {
   return Object.defineProperty(result, 'toJSON', { value: stringifyBigints });

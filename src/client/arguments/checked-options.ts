@@ -105,8 +105,9 @@ const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
 /**
- * Checks the `arguments` of a write with `count` parameters, the last of which is an optional options object. An extra
- * argument is an error, because it may be a condition or a fencing token. Reads do not count their arguments.
+ * Checks the `arguments` of a write with `count` parameters, the last of which is an optional options object.
+ * An extra argument is an error, because it may be a condition or a fencing token. Reads do not count their
+ * arguments.
  */
 export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments, count: number): void {
   if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
@@ -114,8 +115,8 @@ export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments
 }
 
 /**
- * Returns empty options in place of an index. `Array.map` and libraries such as `p-map` pass one to their callback after
- * the element, which is where a read has its options.
+ * Returns empty options in place of an index. `Array.map` and libraries such as `p-map` pass one to their
+ * callback after the element, which is where a read has its options.
  */
 export function withoutIndex<T extends object>(options: T): Partial<T> {
   return typeof options === 'number' && Number.isInteger(options) && options >= 0 ? {} : options;
@@ -128,7 +129,9 @@ export function optionsOfRead<T extends object>(kind: keyof typeof OPTION_NAMES,
   return given;
 }
 
-/** Throws if a read without options, such as `tx.get`, was given some. Any other extra argument is ignored. */
+/**
+ * Throws if a read without options, such as `tx.get`, was given some. Any other extra argument is ignored.
+ */
 export function checkReadHasNoOptions(extra: unknown): void {
   if (typeof extra !== 'object' || extra === null || isBuiltIn(extra)) return;
   const [name] = Object.keys(extra);
@@ -150,8 +153,8 @@ export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: objec
 }
 
 /**
- * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names for that
- * kind of call.
+ * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names
+ * for that kind of call.
  */
 function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null): void {
   if (typeof options === 'object' && options !== null) return;
@@ -163,8 +166,8 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
 }
 
 /**
- * Throws unless `given` is an object whose field names are all in `fields`. `what` is the name of the object in the
- * error message.
+ * Throws unless `given` is an object whose field names are all in `fields`. `what` is the name of the object
+ * in the error message.
  */
 export function checkNoUnknownFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
@@ -198,7 +201,10 @@ function isBuiltIn(value: object): boolean {
   return isSignal(value) || 'getTime' in value || 'then' in value || Symbol.iterator in value;
 }
 
-/** Recognizes an AbortSignal by its properties and not with `instanceof`, since some applications use a polyfill. */
+/**
+ * Recognizes an AbortSignal by its properties and not with `instanceof`, since some applications use a
+ * polyfill.
+ */
 function isSignal(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'aborted' in value && 'addEventListener' in value;
 }
@@ -209,8 +215,8 @@ export function checkArray<T>(name: string, list: readonly T[]): readonly T[] {
 }
 
 /**
- * Formats a value for an error message, so that 5, 5n and "5" look different. Never throws, even for an object without
- * a `toString` method.
+ * Formats a value for an error message, so that 5, 5n and "5" look different. Never throws, even for an
+ * object without a `toString` method.
  */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
@@ -267,7 +273,10 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
   };
 }
 
-/** Validates the `tls` option. The object is not copied, because its getters may later return renewed certificates. */
+/**
+ * Validates the `tls` option. The object is not copied, because its getters may later return renewed
+ * certificates.
+ */
 function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
@@ -275,7 +284,9 @@ function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | n
   return tls;
 }
 
-/** The options `user` and `accessToken` replace the login of the URL, and `password` replaces its password. */
+/**
+ * The options `user` and `accessToken` replace the login of the URL, and `password` replaces its password.
+ */
 function withUrlLogin(options: ConnectOptions, login: string | undefined): ConnectOptions {
   if (login === undefined || (options.user ?? options.accessToken) !== undefined) return options;
   const [user, password] = login.split(/:(.*)/su);
@@ -327,7 +338,8 @@ export function checkReadOptions({
 }
 
 /**
- * Checks the option `atRevision` and returns null if it is absent. Its minimum is 1, the revision of an empty store.
+ * Checks the option `atRevision` and returns null if it is absent. Its minimum is 1, the revision of an empty
+ * store.
  */
 export function checkAtRevision(atRevision: number | undefined): number | null {
   return atRevision === undefined ? null : checkInteger('atRevision', atRevision, 1);
@@ -352,7 +364,9 @@ export function checkScanOptions({
   };
 }
 
-/** Converts revision bounds to a filter, in which 0 means unbounded. Returns undefined if no bound is given. */
+/**
+ * Converts revision bounds to a filter, in which 0 means unbounded. Returns undefined if no bound is given.
+ */
 export function toRevisionFilter(bounds: RevisionBounds): RevisionFilter | undefined {
   const bound = (name: RevisionFilterFieldName): number =>
     bounds[name] === undefined ? 0 : checkInteger(name, bounds[name], 1);
@@ -374,8 +388,8 @@ export function toConditions(options: PutOptions & DeleteOptions): readonly Cond
 }
 
 /**
- * Converts the options `lease` and `keepLease` to the `lease` field of a put operation. The field is a lease id, or
- * `'keep'` to keep the key's current lease. It is omitted if neither option is set.
+ * Converts the options `lease` and `keepLease` to the `lease` field of a put operation. The field is a lease
+ * id, or `'keep'` to keep the key's current lease. It is omitted if neither option is set.
  */
 function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
   const keeps = checkBoolean('keepLease', options.keepLease, false);
@@ -385,7 +399,9 @@ function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep'
   return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
 }
 
-/** Converts the options that say when the key of a put expires, by a lease or by a TTL, to the put's fields. */
+/**
+ * Converts the options that say when the key of a put expires, by a lease or by a TTL, to the put's fields.
+ */
 export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
   readonly lease?: bigint | 'keep';
   readonly ttlMs?: number | 'keep';
@@ -462,8 +478,9 @@ export function checkFunction(name: string, value: unknown): void {
 }
 
 /**
- * Marks a timeout that the application has not given, and which therefore leaves out the time in a moving queue. It is a
- * symbol so that one SDK method can pass it to another among the options, whose names are checked.
+ * Marks a timeout that the application has not given, and which therefore leaves out the time in a moving
+ * queue. It is a symbol so that one SDK method can pass it to another among the options, whose names are
+ * checked.
  */
 export const IS_DEFAULT_TIMEOUT: unique symbol = Symbol('isDefaultTimeout');
 

@@ -9,17 +9,20 @@ import { createValidator, type StandardSchema } from './schema.ts';
 import type { Encodable, IfRejected, JsonDecoded } from './value-types.ts';
 import { type Value, valueBytes } from './values.ts';
 
-/** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
+/**
+ * Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`.
+ */
 export interface Codec<In, Out = In> {
   /**
-   * Encodes a value. If it throws, nothing is written, and the call rejects with `INVALID_ARGUMENT` and the error as
-   * `cause`.
+   * Encodes a value. If it throws, nothing is written, and the call rejects with `INVALID_ARGUMENT` and the
+   * error as `cause`.
    *
    * @param value - The value that the application writes.
    */
   encode(value: In): Value;
   /**
-   * Decodes stored bytes. If it throws, reading `entry.value` throws `VALUE_INVALID` with the error as `cause`.
+   * Decodes stored bytes. If it throws, reading `entry.value` throws `VALUE_INVALID` with the error as
+   * `cause`.
    *
    * @param bytes - The stored value.
    */
@@ -32,7 +35,10 @@ export const IDENTITY_CODEC: Codec<Value, Uint8Array> = {
   decode: (bytes) => bytes,
 };
 
-/** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
+/**
+ * Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of
+ * `json()`.
+ */
 export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
   throw invalidArgumentError('codec must implement encode and decode: use json(), or json(schema)');
@@ -50,17 +56,17 @@ export function stripByteOrderMark(text: string): string {
 }
 
 /**
- * Returns a JSON codec for a type with a part that JSON cannot represent, such as a `Map` or a bigint. That part has
- * the type `never`, so a write that contains it does not compile.
+ * Returns a JSON codec for a type with a part that JSON cannot represent, such as a `Map` or a bigint. That
+ * part has the type `never`, so a write that contains it does not compile.
  */
 export function json<T>(this: IfRejected<T, 'json'>): Codec<Encodable<T, 'json'>, JsonDecoded<T>>;
 /**
- * Returns a codec that stores values as JSON. Reads return a {@link JsonDecoded}, in which a `Date` is a string.
- * Decoded values are not validated against that type.
+ * Returns a codec that stores values as JSON. Reads return a {@link JsonDecoded}, in which a `Date` is a
+ * string. Decoded values are not validated against that type.
  *
- * The codec applies `toJSON` methods and omits `undefined` properties. A class instance is stored as a plain object
- * with its public fields. A write rejects with `INVALID_ARGUMENT`, and names the path, if JSON would lose part of the
- * value:
+ * The codec applies `toJSON` methods and omits `undefined` properties. A class instance is stored as a plain
+ * object with its public fields. A write rejects with `INVALID_ARGUMENT`, and names the path, if JSON would
+ * lose part of the value:
  *
  * - a `Map`, `Set`, `RegExp`, `Error`, `Promise`, typed array, function, symbol or bigint;
  * - `NaN`, `Infinity`, an invalid date, or `undefined` in an array;
@@ -73,12 +79,12 @@ export function json<T>(this: IfRejected<T, 'json'>): Codec<Encodable<T, 'json'>
  */
 export function json<T>(): Codec<T, JsonDecoded<T>>;
 /**
- * Returns a JSON codec that validates values with a schema and infers their types from it. Writing an invalid value
- * rejects with `INVALID_ARGUMENT`. If a stored value is invalid, `entry.value` throws `VALUE_INVALID`.
+ * Returns a JSON codec that validates values with a schema and infers their types from it. Writing an invalid
+ * value rejects with `INVALID_ARGUMENT`. If a stored value is invalid, `entry.value` throws `VALUE_INVALID`.
  *
- * A write stores the schema's output, with its defaults and without the fields that it strips. Each read applies the
- * schema again, so a write rejects with `INVALID_ARGUMENT` if the output would not read back unchanged. JSON stores
- * dates as strings, so validate them with Zod's `z.coerce.date()` or its equivalent.
+ * A write stores the schema's output, with its defaults and without the fields that it strips. Each read
+ * applies the schema again, so a write rejects with `INVALID_ARGUMENT` if the output would not read back
+ * unchanged. JSON stores dates as strings, so validate them with Zod's `z.coerce.date()` or its equivalent.
  *
  * @param schema - A synchronous Standard Schema.
  * @example
@@ -103,8 +109,9 @@ const READ_BACK_HINT =
   'transform values outside the schema, and coerce dates that JSON stores as strings';
 
 /**
- * Adds validation to a codec. A write stores the schema's output, so that a generated default is generated once and a
- * stripped field is never stored. Reads validate too, because other clients may have written the value.
+ * Adds validation to a codec. A write stores the schema's output, so that a generated default is generated
+ * once and a stripped field is never stored. Reads validate too, because other clients may have written the
+ * value.
  */
 export function withSchema(schema: StandardSchema | undefined, codec: Codec<unknown>): Codec<unknown> {
   if (schema === undefined) return codec;
@@ -121,7 +128,8 @@ export function withSchema(schema: StandardSchema | undefined, codec: Codec<unkn
     try {
       output = validate(value);
     } catch (invalid) {
-      // A value from a read can be written back even if it is not valid input, such as a Date parsed from a string.
+      // A value from a read can be written back even if it is not valid input, such as a Date parsed from a
+      // string.
       try {
         return encodeOutput(value);
       } catch {

@@ -32,7 +32,10 @@ export interface EntryJson {
   readonly remainingMs?: number;
 }
 
-/** The options of the read that an entry comes from. With `keysOnly`, it has no value that a codec could decode. */
+/**
+ * The options of the read that an entry comes from. With `keysOnly`, it has no value that a codec could
+ * decode.
+ */
 export interface EntrySource {
   readonly keysOnly?: boolean | undefined;
 }
@@ -40,8 +43,9 @@ export interface EntrySource {
 /**
  * A key with its value and metadata, as returned by a read or a watch.
  *
- * `console.log(entry)`, `JSON.stringify(entry)` and `{ ...entry }` contain the decoded value. If decoding fails, the
- * first two show `error` instead, and spreading throws. `text()`, `json()` and `valueBytes` bypass the codec.
+ * `console.log(entry)`, `JSON.stringify(entry)` and `{ ...entry }` contain the decoded value. If decoding
+ * fails, the first two show `error` instead, and spreading throws. `text()`, `json()` and `valueBytes` bypass
+ * the codec.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -49,18 +53,22 @@ export class Entry<Out = Uint8Array> {
   /**
    * The key as text; `keyBytes` has its exact bytes. Both omit the prefix of the namespace, if there is one.
    *
-   * If the key is not valid UTF-8, each invalid byte appears as a lone surrogate (U+DC80 to U+DCFF). All SDK methods
-   * convert such text back to the original bytes.
+   * If the key is not valid UTF-8, each invalid byte appears as a lone surrogate (U+DC80 to U+DCFF). All SDK
+   * methods convert such text back to the original bytes.
    */
   readonly key: string;
   /** The exact bytes of the key, without the prefix of the namespace. */
   readonly keyBytes: Uint8Array;
   /**
-   * The value, decoded by the codec; the raw bytes if no codec is set. Throws `VALUE_INVALID` if decoding fails. The
-   * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
+   * The value, decoded by the codec; the raw bytes if no codec is set. Throws `VALUE_INVALID` if decoding
+   * fails. The value is decoded on first access, so that one invalid value does not fail a whole scan or
+   * watch.
    */
   declare readonly value: Out;
-  /** The stored value. Empty if the entry comes from a scan with `keysOnly`. With a codec, `{ ...entry }` omits it. */
+  /**
+   * The stored value. Empty if the entry comes from a scan with `keysOnly`. With a codec, `{ ...entry }`
+   * omits it.
+   */
   declare readonly valueBytes: Uint8Array;
   /** The revision that created the key. A key that is deleted and put again gets a new `createRevision`. */
   readonly createRevision: number;
@@ -71,8 +79,8 @@ export class Entry<Out = Uint8Array> {
   /** The ID of the lease that the key is attached to; `0n` if there is none. */
   readonly lease: bigint;
   /**
-   * The remaining TTL in milliseconds when the node sent this entry; `undefined` if the key has no TTL. The value does
-   * not count down, even in a cache. 0 means that the key is about to be deleted.
+   * The remaining TTL in milliseconds when the node sent this entry; `undefined` if the key has no TTL. The
+   * value does not count down, even in a cache. 0 means that the key is about to be deleted.
    */
   readonly remainingMs: number | undefined;
   readonly #codec: Codec<never, Out>;
@@ -141,8 +149,8 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Returns the object that `JSON.stringify` serializes, with the decoded value. Bigints, including the lease ID,
-   * become decimal strings, sets and maps become arrays, and a Uint8Array becomes `{ b64: … }`.
+   * Returns the object that `JSON.stringify` serializes, with the decoded value. Bigints, including the lease
+   * ID, become decimal strings, sets and maps become arrays, and a Uint8Array becomes `{ b64: … }`.
    */
   toJSON(): EntryJson {
     const { key, createRevision, modRevision, version, lease, remainingMs } = this;
@@ -153,7 +161,10 @@ export class Entry<Out = Uint8Array> {
     return JSON.parse(JSON.stringify(fields, replaceNonJson));
   }
 
-  /** Returns what to print or serialize. With a codec this is never the stored text, from which a schema may strip secrets. */
+  /**
+   * Returns what to print or serialize. With a codec this is never the stored text, from which a schema may
+   * strip secrets.
+   */
   #shownValue(): { readonly value?: unknown; readonly error?: string } {
     const isRaw = this.#codec === IDENTITY_CODEC;
     try {

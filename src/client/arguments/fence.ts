@@ -1,6 +1,6 @@
 /**
- * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A client sends it with a
- * write to prove that the client still holds the lock.
+ * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A client sends it
+ * with a write to prove that the client still holds the lock.
  */
 
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
@@ -12,8 +12,8 @@ import type { KeyspaceView } from './keyspace-view.ts';
 import type { FenceOptions, LockIdentifier, LockToken } from './options.ts';
 
 /**
- * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error message. A
- * client that holds several locks can then tell which lock it has lost.
+ * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error
+ * message. A client that holds several locks can then tell which lock it has lost.
  */
 export function withFenceErrorContext<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;

@@ -1,6 +1,7 @@
 /**
- * Leaves the keys of locks, elections, semaphores and queues out of wide ranges. They lie between an application's own keys,
- * which may begin with `~` or with a letter that is not ASCII, so a range falls into up to five parts.
+ * Leaves the keys of locks, elections, semaphores and queues out of wide ranges. They lie between an
+ * application's own keys, which may begin with `~` or with a letter that is not ASCII, so a range falls into
+ * up to five parts.
  */
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
@@ -21,7 +22,10 @@ function rangeOfPrefix(prefix: string): BoundedRange {
   return { start, end: end ?? start };
 }
 
-/** Returns what a range leaves out, in key order. A range asks for internal keys if it starts in them or lies within `~`. */
+/**
+ * Returns what a range leaves out, in key order. A range asks for internal keys if it starts in them or lies
+ * within `~`.
+ */
 export function hiddenRangesOf(range: KeyRange): readonly BoundedRange[] {
   const isWithinTilde = isInRange(range.start, TILDE) && !isInRange(TILDE.end, range);
   if (isWithinTilde || isInAnyRange(range.start, INTERNAL)) return [];

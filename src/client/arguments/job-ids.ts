@@ -1,4 +1,7 @@
-/** Converts between the id of a job that applications see, such as `42-1`, and the padded one that ends its keys. */
+/**
+ * Converts between the id of a job that applications see, such as `42-1`, and the padded one that ends its
+ * keys.
+ */
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseStoredJobId, storedJobId } from '../../wire/keys/queue-keys.ts';
 import { describeValue } from './checked-options.ts';

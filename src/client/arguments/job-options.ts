@@ -11,8 +11,8 @@ import type { KeyspaceView } from './keyspace-view.ts';
 import type { CallOptions, FenceOptions } from './options.ts';
 
 /**
- * The retry policy of a job. Options that the producer passes to `push`, or else to `db.queue`, are stored with the
- * job. The remaining options come from the worker's `db.queue` call.
+ * The retry policy of a job. Options that the producer passes to `push`, or else to `db.queue`, are stored
+ * with the job. The remaining options come from the worker's `db.queue` call.
  */
 export interface RetryOptions {
   /**
@@ -23,7 +23,8 @@ export interface RetryOptions {
   readonly maxAttempts?: number | undefined;
 
   /**
-   * The delay after the first failed attempt in milliseconds, from 0 to 2^39. It doubles after each further failure.
+   * The delay after the first failed attempt in milliseconds, from 0 to 2^39. It doubles after each further
+   * failure.
    *
    * @defaultValue `1000`
    */
@@ -40,36 +41,37 @@ export interface RetryOptions {
 /** Options of a job, for `queue.push` and for a push in a transaction. */
 export interface JobOptions extends RetryOptions {
   /**
-   * A label of at most 100 characters, which the worker reads as `job.type`. Every worker receives jobs of all types.
+   * A label of at most 100 characters, which the worker reads as `job.type`. Every worker receives jobs of
+   * all types.
    */
   readonly type?: string | undefined;
 
   /**
-   * Delays the job by this many milliseconds, from 0 to 2^39 (17 years). The cluster measures the delay, so client
-   * clocks do not affect it.
+   * Delays the job by this many milliseconds, from 0 to 2^39 (17 years). The cluster measures the delay, so
+   * client clocks do not affect it.
    *
    * @defaultValue `0`
    */
   readonly delayMs?: number | undefined;
 
   /**
-   * The earliest start time, as a `Date` or in milliseconds since the Unix epoch. The SDK converts it to a delay using
-   * the local clock. Cannot be combined with `delayMs`.
+   * The earliest start time, as a `Date` or in milliseconds since the Unix epoch. The SDK converts it to a
+   * delay using the local clock. Cannot be combined with `delayMs`.
    *
    * @defaultValue now
    */
   readonly runAt?: Date | number | undefined;
 
   /**
-   * A deduplication ID of 1 to 1,000 characters. Another push with the same ID adds no job while the first job exists,
-   * even in the dead-letter queue, and for at least `dedupMs`. Only `purge`, and `remove` for a waiting or delayed
-   * job, release the ID earlier.
+   * A deduplication ID of 1 to 1,000 characters. Another push with the same ID adds no job while the first
+   * job exists, even in the dead-letter queue, and for at least `dedupMs`. Only `purge`, and `remove` for a
+   * waiting or delayed job, release the ID earlier.
    */
   readonly dedupId?: string | undefined;
 
   /**
-   * How long `dedupId` stays reserved even if its job has completed, in milliseconds from the first push; 0 to 2^39.
-   * Requires `dedupId`.
+   * How long `dedupId` stays reserved even if its job has completed, in milliseconds from the first push; 0
+   * to 2^39. Requires `dedupId`.
    *
    * @defaultValue `3600000` (one hour)
    */
@@ -181,7 +183,9 @@ export function checkRetryOptions({ maxAttempts, backoffMs, maxBackoffMs }: Retr
   };
 }
 
-/** A time in 1973. An earlier one was meant as seconds or as a delay, and its job must not run immediately. */
+/**
+ * A time in 1973. An earlier one was meant as seconds or as a delay, and its job must not run immediately.
+ */
 const MIN_RUN_AT_MS = 1e11;
 
 /** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */

@@ -1,6 +1,6 @@
 /**
- * Converts keys between text and bytes. A key that is UTF-8 is shown as its text. In any other key, one lone surrogate
- * (U+DC80 to U+DCFF) stands for each invalid byte, as in Python's `surrogateescape` (PEP 383):
+ * Converts keys between text and bytes. A key that is UTF-8 is shown as its text. In any other key, one lone
+ * surrogate (U+DC80 to U+DCFF) stands for each invalid byte, as in Python's `surrogateescape` (PEP 383):
  *
  *   bytes          text             bytes again
  *   63 61 66       "caf"            63 61 66
@@ -15,12 +15,15 @@ import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 
 /**
- * A key, as text or bytes. Text is stored as UTF-8. Together with the prefix of its namespace, a key must have between
- * 1 byte and `maxKeyBytes` (32 KiB by default).
+ * A key, as text or bytes. Text is stored as UTF-8. Together with the prefix of its namespace, a key must
+ * have between 1 byte and `maxKeyBytes` (32 KiB by default).
  */
 export type Key = string | Uint8Array;
 
-/** Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for them. */
+/**
+ * Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for
+ * them.
+ */
 const SHORT_KEY_LENGTH = 64;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const ESCAPE_BASE = 0xdc00;
@@ -28,7 +31,8 @@ const ESCAPE_BASE = 0xdc00;
 const NO_PREFIX: Uint8Array = new Uint8Array(0);
 
 /**
- * Returns a copy of the key's bytes, preceded by the namespace's `prefix`. Throws if the result is empty or too long.
+ * Returns a copy of the key's bytes, preceded by the namespace's `prefix`. Throws if the result is empty or
+ * too long.
  */
 export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PREFIX): Uint8Array {
   const bytes = rangeBoundBytes(key, maxBytes, prefix);
@@ -36,7 +40,9 @@ export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PRE
   return bytes;
 }
 
-/** Returns the bytes of a range's start or end. Works like `keyBytes`, except that the result may be empty. */
+/**
+ * Returns the bytes of a range's start or end. Works like `keyBytes`, except that the result may be empty.
+ */
 export function rangeBoundBytes(
   key: Key,
   limit: number = REQUEST_BYTES_HARD_LIMIT,
@@ -103,7 +109,9 @@ export function keyText(bytes: Uint8Array): string {
   }
 }
 
-/** Decodes bytes that are not valid UTF-8: valid sequences become text, and each other byte a lone surrogate. */
+/**
+ * Decodes bytes that are not valid UTF-8: valid sequences become text, and each other byte a lone surrogate.
+ */
 function decodeWithSurrogateEscapes(bytes: Uint8Array): string {
   let text = '';
   let at = 0;

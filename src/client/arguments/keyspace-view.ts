@@ -18,8 +18,8 @@ import type { Value } from './values.ts';
 import { valueBytes } from './values.ts';
 
 /**
- * The size limits that the nodes report. The fields are undefined before the first connection, and the client then
- * leaves these checks to the node.
+ * The size limits that the nodes report. The fields are undefined before the first connection, and the client
+ * then leaves these checks to the node.
  */
 export interface SizeLimits {
   readonly maxKeyBytes?: number | undefined;

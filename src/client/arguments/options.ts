@@ -6,7 +6,8 @@ import type { Key } from './keys.ts';
  * Options of every call that sends a request. Any such call can reject with these error codes:
  *
  * - `INVALID_ARGUMENT` for an invalid value, an unknown option, or an extra argument of a write.
- * - `KEY_TOO_LARGE`, `VALUE_TOO_LARGE`, `REQUEST_TOO_LARGE` or `RESULT_TOO_LARGE` if a size limit is exceeded.
+ * - `KEY_TOO_LARGE`, `VALUE_TOO_LARGE`, `REQUEST_TOO_LARGE` or `RESULT_TOO_LARGE` if a size limit is
+ *   exceeded.
  * - `TIMEOUT`, `UNAVAILABLE`, `NO_QUORUM` or `OVERLOADED` if the cluster cannot serve the call in time.
  * - `NO_SPACE` for a write that adds data to a full store.
  * - `UNAUTHENTICATED` or `PERMISSION_DENIED` if the client may not make the call.
@@ -14,17 +15,18 @@ import type { Key } from './keys.ts';
  */
 export interface CallOptions {
   /**
-   * The timeout of the call in milliseconds, including connecting and all retries; greater than 0 and at most 2^31 - 1.
-   * A call that would spend more than about half of this time in the client's queue may reject immediately with
-   * `OVERLOADED`.
+   * The timeout of the call in milliseconds, including connecting and all retries; greater than 0 and at most
+   * 2^31 - 1. A call that would spend more than about half of this time in the client's queue may reject
+   * immediately with `OVERLOADED`.
    *
    * @defaultValue the `timeoutMs` of `connect`, or 5000
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Aborts the call, which then rejects with `ABORTED` and the signal's reason as `cause`. Aborting does not undo a
-   * write. If the write was already sent, the error has outcome `unknown`: the write may still take effect.
+   * Aborts the call, which then rejects with `ABORTED` and the signal's reason as `cause`. Aborting does not
+   * undo a write. If the write was already sent, the error has outcome `unknown`: the write may still take
+   * effect.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -35,7 +37,8 @@ export interface ReadOptions extends CallOptions {
    * The consistency level of the read.
    *
    * - `linearizable`: the read sees every write that was acknowledged before the read began.
-   * - `bounded`: the state is at most `maxStalenessMs` old. Rejects with `TOO_STALE` if the node cannot prove that.
+   * - `bounded`: the state is at most `maxStalenessMs` old. Rejects with `TOO_STALE` if the node cannot prove
+   *   that.
    * - `local`: the read sees the state of one node, which may be arbitrarily old. Works without a quorum.
    *
    * @defaultValue `'linearizable'`
@@ -43,47 +46,54 @@ export interface ReadOptions extends CallOptions {
   readonly level?: ReadLevel | undefined;
 
   /**
-   * The maximum staleness of a `bounded` read, in milliseconds. The read sees every write that was acknowledged longer
-   * ago than this. A fraction is rounded down. Required for `bounded`, and not allowed for other levels.
+   * The maximum staleness of a `bounded` read, in milliseconds. The read sees every write that was
+   * acknowledged longer ago than this. A fraction is rounded down. Required for `bounded`, and not allowed
+   * for other levels.
    */
   readonly maxStalenessMs?: number | undefined;
 
   /**
-   * Makes the node wait until it has applied this revision before it responds. Pass the `revision` of a write to make
-   * sure that a `local` read sees that write.
+   * Makes the node wait until it has applied this revision before it responds. Pass the `revision` of a write
+   * to make sure that a `local` read sees that write.
    *
    * @defaultValue `0`
    */
   readonly minRevision?: number | undefined;
 
   /**
-   * Reads the store as it was at this revision. Rejects with `COMPACTED` if the revision was compacted, and with
-   * `FUTURE_REVISION` if it does not exist yet.
+   * Reads the store as it was at this revision. Rejects with `COMPACTED` if the revision was compacted, and
+   * with `FUTURE_REVISION` if it does not exist yet.
    *
    * @defaultValue the current revision
    */
   readonly atRevision?: number | undefined;
 }
 
-/** Conditions for a write, checked when it is applied. If one does not hold, the call rejects with `CONFLICT`. */
+/**
+ * Conditions for a write, checked when it is applied. If one does not hold, the call rejects with `CONFLICT`.
+ */
 export interface KeyConditions {
   /**
-   * Requires that the key's `modRevision` equals this value (compare-and-swap). 0 requires that the key does not exist.
-   * Passing `undefined` is an error.
+   * Requires that the key's `modRevision` equals this value (compare-and-swap). 0 requires that the key does
+   * not exist. Passing `undefined` is an error.
    */
   readonly ifRevision?: number;
   /**
-   * Requires that the key's `version` equals this value. 0 requires that the key does not exist. Passing `undefined` is
-   * an error.
+   * Requires that the key's `version` equals this value. 0 requires that the key does not exist. Passing
+   * `undefined` is an error.
    */
   readonly ifVersion?: number;
 }
 
 /**
- * Options that attach the key of a put to a lease. If neither option is set, the put leaves the key without a lease.
+ * Options that attach the key of a put to a lease. If neither option is set, the put leaves the key without a
+ * lease.
  */
 export interface LeaseOptions {
-  /** A lease, or its ID. The key is deleted when the lease expires or is revoked. Passing `undefined` is an error. */
+  /**
+   * A lease, or its ID. The key is deleted when the lease expires or is revoked. Passing `undefined` is an
+   * error.
+   */
   readonly lease?: bigint | { readonly id: bigint };
 
   /**
@@ -97,13 +107,14 @@ export interface LeaseOptions {
 /**
  * Options that set the time to live (TTL) of a key. A put without either option clears the TTL.
  *
- * The leader normally deletes a key within about 50 ms of its expiry. Until then, the key can still be read, with a
- * `remainingMs` of 0. Watches report the expiry as a `delete` event.
+ * The leader normally deletes a key within about 50 ms of its expiry. Until then, the key can still be read,
+ * with a `remainingMs` of 0. Watches report the expiry as a `delete` event.
  */
 export interface TtlOptions {
   /**
-   * Deletes the key after this many milliseconds, and never earlier; from 1 to 2^40, rounded up. The cluster measures
-   * the time, and does not count periods without a leader. Cannot be combined with a lease or with `keepTtl`.
+   * Deletes the key after this many milliseconds, and never earlier; from 1 to 2^40, rounded up. The cluster
+   * measures the time, and does not count periods without a leader. Cannot be combined with a lease or with
+   * `keepTtl`.
    *
    * @defaultValue the key does not expire
    */
@@ -125,7 +136,10 @@ export interface TouchOptions extends CallOptions, FenceOptions {
 
 /** Options of `db.lease` and `db.leases.grant`. */
 export interface GrantOptions extends CallOptions {
-  /** The lease's TTL in milliseconds; at least 100, rounded up. The lease expires unless it is renewed in time. */
+  /**
+   * The lease's TTL in milliseconds; at least 100, rounded up. The lease expires unless it is renewed in
+   * time.
+   */
   readonly ttlMs: number;
 
   /**
@@ -138,8 +152,8 @@ export interface GrantOptions extends CallOptions {
 
 /**
  * Identifies a lock or an election, either by its name or by its key prefix, such as
- * `{ waitQueue: '~lock/jobs/nightly#' }`. The holder of the lock and each waiting client have one key under that
- * prefix.
+ * `{ waitQueue: '~lock/jobs/nightly#' }`. The holder of the lock and each waiting client have one key under
+ * that prefix.
  */
 export type LockIdentifier =
   | {
@@ -156,9 +170,9 @@ export type LockIdentifier =
     };
 
 /**
- * Proof that a client holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
- * The handles that `db.lock` and `campaign` return have this type. To pass the proof to another process, send it the
- * handle's `waitQueue` (the lock's key prefix) and `token`.
+ * Proof that a client holds a lock or leads an election. It identifies the lock or election, and adds a
+ * fencing token. The handles that `db.lock` and `campaign` return have this type. To pass the proof to
+ * another process, send it the handle's `waitQueue` (the lock's key prefix) and `token`.
  */
 export type LockToken = LockIdentifier & {
   /** The fencing token of the holder. */
@@ -168,8 +182,8 @@ export type LockToken = LockIdentifier & {
 /** The option that protects a write with a fencing token. */
 export interface FenceOptions {
   /**
-   * Applies the write only while this lock, leadership, permit or job is held. Otherwise the write rejects with
-   * `FENCED`, and `details.current` is the token of the current holder. Passing `undefined` is an error.
+   * Applies the write only while this lock, leadership, permit or job is held. Otherwise the write rejects
+   * with `FENCED`, and `details.current` is the token of the current holder. Passing `undefined` is an error.
    */
   readonly fence?: LockToken;
 }
@@ -177,8 +191,8 @@ export interface FenceOptions {
 /** The option that makes a new counter expire. */
 export interface CounterTtlOption {
   /**
-   * The TTL in milliseconds if the increment creates the key; from 1 to 2^40, rounded up. An existing key keeps its
-   * expiry time.
+   * The TTL in milliseconds if the increment creates the key; from 1 to 2^40, rounded up. An existing key
+   * keeps its expiry time.
    *
    * @defaultValue a new key does not expire
    */
@@ -191,8 +205,9 @@ export interface IncrementOptions extends CallOptions, FenceOptions, CounterTtlO
 /** The option that generates a unique, ordered key. */
 export interface SequentialOption {
   /**
-   * Appends the revision of the put to the key, as 16 digits, like a sequential node in ZooKeeper. Keys with the same
-   * prefix then sort in the order of their creation. Cannot be combined with conditions such as `ifAbsent`.
+   * Appends the revision of the put to the key, as 16 digits, like a sequential node in ZooKeeper. Keys with
+   * the same prefix then sort in the order of their creation. Cannot be combined with conditions such as
+   * `ifAbsent`.
    *
    * @defaultValue `false`
    */
@@ -247,13 +262,13 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceOptions 
 }
 
 /**
- * Options of `transact`. `timeoutMs` covers all attempts together. If it is not set, the client's timeout restarts
- * whenever a conflicting call ahead of this one commits. `fence` applies to every write.
+ * Options of `transact`. `timeoutMs` covers all attempts together. If it is not set, the client's timeout
+ * restarts whenever a conflicting call ahead of this one commits. `fence` applies to every write.
  */
 export interface TransactOptions extends CallOptions, FenceOptions {
   /**
-   * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the call
-   * rejects with `CONFLICT`.
+   * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the
+   * call rejects with `CONFLICT`.
    *
    * @defaultValue `16`
    */
@@ -278,8 +293,9 @@ export interface CountOptions extends ReadOptions, RevisionBounds {}
 /** The options that select one page of a range, in `db.scan` and `tx.scan`. */
 export interface PageOptions {
   /**
-   * A pagination cursor: the key of the last entry of the previous page. The scan starts after this key, or before it with
-   * `reverse`. The key need not exist, and `''` is the lowest key. The scan stays within its range, so the cursor may come from an untrusted source.
+   * A pagination cursor: the key of the last entry of the previous page. The scan starts after this key, or
+   * before it with `reverse`. The key need not exist, and `''` is the lowest key. The scan stays within its
+   * range, so the cursor may come from an untrusted source.
    *
    * @defaultValue the scan starts at the bound of its range, also for `null`
    */
@@ -310,7 +326,10 @@ export interface ScanOptions extends PageOptions, ReadOptions, RevisionBounds {
   readonly keysOnly?: boolean | undefined;
 }
 
-/** Certificates in PEM format. The fields are read for each new connection, so getters can supply renewed ones. */
+/**
+ * Certificates in PEM format. The fields are read for each new connection, so getters can supply renewed
+ * ones.
+ */
 export interface TlsOptions {
   /**
    * The certificate of the CA that signed the nodes' certificates. `quorate certs` writes it to `ca.crt`.
@@ -327,39 +346,41 @@ export interface TlsOptions {
 /** Options of `connect`. */
 export interface ConnectOptions {
   /**
-   * Enables TLS, as a `quorates://` URL does. The value is either the path of a directory created by `quorate certs`,
-   * or the certificates themselves. Not allowed in browsers, which use their own certificate store.
+   * Enables TLS, as a `quorates://` URL does. The value is either the path of a directory created by
+   * `quorate certs`, or the certificates themselves. Not allowed in browsers, which use their own certificate
+   * store.
    *
-   * The directory is read for each new connection, so you can rotate certificates without restarting the application.
+   * The directory is read for each new connection, so you can rotate certificates without restarting the
+   * application.
    */
   readonly tls?: string | TlsOptions | undefined;
 
   /**
-   * A token that authenticates this application instead of a client certificate. `quorate access token add` creates it.
-   * Setting a token enables TLS.
+   * A token that authenticates this application instead of a client certificate. `quorate access token add`
+   * creates it. Setting a token enables TLS.
    *
    * To use another token, create a new client.
    */
   readonly accessToken?: string | undefined;
 
   /**
-   * The user name for password authentication. It requires `password`, must not contain a colon, and cannot be combined
-   * with `accessToken`.
+   * The user name for password authentication. It requires `password`, must not contain a colon, and cannot
+   * be combined with `accessToken`.
    *
    * @defaultValue the user in the URL: `quorate://NAME:PASSWORD@HOST`
    */
   readonly user?: string | undefined;
   /**
-   * The password of `user`. Without `tls` or a `quorates://` URL, it is sent unencrypted, and only to nodes that do not
-   * use TLS.
+   * The password of `user`. Without `tls` or a `quorates://` URL, it is sent unencrypted, and only to nodes
+   * that do not use TLS.
    *
    * @defaultValue the password in the URL
    */
   readonly password?: string | undefined;
 
   /**
-   * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to calls that
-   * wait for other clients, such as `lock`.
+   * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to
+   * calls that wait for other clients, such as `lock`.
    *
    * @defaultValue `5000`, excluding the time that a call is queued behind calls that the cluster is serving
    */
@@ -369,41 +390,41 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * If true, `connect` resolves immediately, and the client connects on its first call. Use it to start an application
-   * before the cluster is available.
+   * If true, `connect` resolves immediately, and the client connects on its first call. Use it to start an
+   * application before the cluster is available.
    *
    * @defaultValue `false`
    */
   readonly lazy?: boolean | undefined;
 
   /**
-   * If true, the client also connects to cluster members that are not in the URL, so that it can send requests directly
-   * to the leader. If false, the client uses only the nodes in the URL.
+   * If true, the client also connects to cluster members that are not in the URL, so that it can send
+   * requests directly to the leader. If false, the client uses only the nodes in the URL.
    *
    * @defaultValue `true`
    */
   readonly discover?: boolean | undefined;
 
   /**
-   * If true, the client retries failed requests where that is safe. It retries reads, writes in a session (the cluster
-   * deduplicates them), and writes that a node has rejected without applying them.
+   * If true, the client retries failed requests where that is safe. It retries reads, writes in a session
+   * (the cluster deduplicates them), and writes that a node has rejected without applying them.
    *
    * @defaultValue `true`
    */
   readonly retry?: boolean | undefined;
 
   /**
-   * If true, writes are sent in a client session, in which the cluster deduplicates them. Each write then takes effect
-   * exactly once, and `db.resolve` can look up its outcome. If false, a write fails with outcome `unknown` when its
-   * connection breaks.
+   * If true, writes are sent in a client session, in which the cluster deduplicates them. Each write then
+   * takes effect exactly once, and `db.resolve` can look up its outcome. If false, a write fails with outcome
+   * `unknown` when its connection breaks.
    *
    * @defaultValue `true`
    */
   readonly sessions?: boolean | undefined;
 
   /**
-   * The expected cluster ID. Nodes of other clusters are rejected with `WRONG_CLUSTER`, except that the client follows
-   * its cluster through `quorate recover`.
+   * The expected cluster ID. Nodes of other clusters are rejected with `WRONG_CLUSTER`, except that the
+   * client follows its cluster through `quorate recover`.
    *
    * @defaultValue the cluster that the addresses in the URL belong to
    */

@@ -13,7 +13,10 @@ function isPlain(value: object): boolean {
   return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Deeply freezes a value that consists of plain objects, arrays and primitives. Returns false for any other value. */
+/**
+ * Deeply freezes a value that consists of plain objects, arrays and primitives. Returns false for any other
+ * value.
+ */
 export function freezeIfPlain(value: unknown): boolean {
   // A work list instead of recursion, because decoded values can be cyclic or deeper than the stack.
   const parts = new Set([value]);
@@ -76,8 +79,8 @@ export function checkEncodable(root: unknown, format: Format): void {
 }
 
 /**
- * Throws if a schema has turned a Promise or a Map into a plain object. Valibot's object and record schemas accept
- * both, and return an object without their content.
+ * Throws if a schema has turned a Promise or a Map into a plain object. Valibot's object and record schemas
+ * accept both, and return an object without their content.
  */
 export function checkNotDiscarded(input: unknown, output: unknown, path = 'value'): void {
   if (input === output || !isObject(input) || !isObject(output) || !isPlain(output)) return;
@@ -90,8 +93,8 @@ export function checkNotDiscarded(input: unknown, output: unknown, path = 'value
 }
 
 /**
- * Throws with the path of the first difference between a written value and the value that a read returns. The order of
- * properties does not matter, and an `undefined` property equals a missing one.
+ * Throws with the path of the first difference between a written value and the value that a read returns. The
+ * order of properties does not matter, and an `undefined` property equals a missing one.
  */
 export function checkUnchanged(
   written: unknown,
@@ -110,7 +113,10 @@ export function checkUnchanged(
   }
 }
 
-/** Compares the classes of two objects, and content such as the time of a Date, which only their encoding shows. */
+/**
+ * Compares the classes of two objects, and content such as the time of a Date, which only their encoding
+ * shows.
+ */
 function isSameApartFromFields(a: object, b: object, encode: (value: unknown) => Uint8Array): boolean {
   if (tagOf(a) !== tagOf(b) || isPlain(a) !== isPlain(b)) return false;
   if (Array.isArray(a)) return a.length === Reflect.get(b, 'length');
@@ -126,13 +132,19 @@ function isJsonPrimitive(value: unknown): boolean {
   return value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
 }
 
-/** Whether the value's content is in enumerable properties, unlike that of a Map or of a class with private fields. */
+/**
+ * Whether the value's content is in enumerable properties, unlike that of a Map or of a class with private
+ * fields.
+ */
 function hasFields(value: unknown): value is object {
   if (!isObject(value)) return false;
   return isPlain(value) || (!isBuiltIn(value) && Object.keys(value).length > 0);
 }
 
-/** Includes subclasses. Built-in classes define `Symbol.toStringTag` as a read-only value, not as a getter or a field. */
+/**
+ * Includes subclasses. Built-in classes define `Symbol.toStringTag` as a read-only value, not as a getter or
+ * a field.
+ */
 function isBuiltIn(value: object): boolean {
   if (!(Symbol.toStringTag in value)) return tagOf(value) !== 'Object';
   const tag = Object.getOwnPropertyDescriptor(value, Symbol.toStringTag);

@@ -2,12 +2,15 @@
 
 type Inspect = (value: unknown, options: object) => string;
 
-/** A printed object shows this many levels, also inside another object. `console.log` alone would stop after two. */
+/**
+ * A printed object shows this many levels, also inside another object. `console.log` alone would stop after
+ * two.
+ */
 const DEPTH = 4;
 
 /**
- * Makes instances of a class print as the class name and the given fields. Fields that are undefined are left out.
- * Call it in a `static` block, where `fields` can read private state.
+ * Makes instances of a class print as the class name and the given fields. Fields that are undefined are left
+ * out. Call it in a `static` block, where `fields` can read private state.
  */
 export function defineCustomInspect<T extends object>(
   type: { readonly prototype: T },

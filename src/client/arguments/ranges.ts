@@ -7,13 +7,15 @@ import type { Key } from './keys.ts';
 import { compareKeys, keyBytes, rangeBoundBytes } from './keys.ts';
 
 /**
- * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }` selects
- * the keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper bound.
+ * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }`
+ * selects the keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper
+ * bound.
  */
 export type Range = RangeBounds & {
   /**
-   * Includes the keys under `~lock/`, `~election/`, `~semaphore/` and `~queue/`. They are excluded by default, so that
-   * deleting a range releases no lock and removes no job. A range within the prefix `~` always includes them.
+   * Includes the keys under `~lock/`, `~election/`, `~semaphore/` and `~queue/`. They are excluded by
+   * default, so that deleting a range releases no lock and removes no job. A range within the prefix `~`
+   * always includes them.
    *
    * @defaultValue `false`
    */
@@ -47,8 +49,8 @@ const CURSOR_HINT = 'to continue a scan, use scan({ prefix }, { after: key })';
 const RANGE_USAGE = 'range must be { prefix } or { start, end }';
 
 /**
- * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are rejected,
- * so that a misspelled field cannot select all keys.
+ * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are
+ * rejected, so that a misspelled field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
   if (typeof range !== 'object' || range === null || Array.isArray(range)) {
@@ -73,7 +75,9 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
   return { start, end: toRangeEnd(range.end ?? '', maxKeyBytes, prefix) };
 }
 
-/** Returns the upper bound of a range. An empty `end` extends the range to the end of the namespace or store. */
+/**
+ * Returns the upper bound of a range. An empty `end` extends the range to the end of the namespace or store.
+ */
 function toRangeEnd(end: Key, maxKeyBytes: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
   const isLast = rangeBoundBytes(end, maxKeyBytes).length === 0;
   if (!isLast || prefix === undefined) return rangeBoundBytes(end, maxKeyBytes, prefix);
@@ -93,8 +97,8 @@ export function keyOrRangeToWire(
 }
 
 /**
- * Returns the keys of a range that follow `key`, or that precede it if `reverse` is set. Returns null if there are none.
- * The result lies within the range, even if `key` does not.
+ * Returns the keys of a range that follow `key`, or that precede it if `reverse` is set. Returns null if
+ * there are none. The result lies within the range, even if `key` does not.
  */
 export function rangeAfter({ start, end }: KeyRange, key: Uint8Array, reverse: boolean): KeyRange | null {
   const bound = reverse ? new Uint8Array(key) : successorOf(key);

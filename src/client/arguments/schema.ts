@@ -1,10 +1,13 @@
-/** Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make them. */
+/**
+ * Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make
+ * them.
+ */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 
 /**
- * A schema that implements version 1 of [Standard Schema](https://standardschema.dev), such as a Zod, Valibot or
- * ArkType schema. The SDK declares the part that it uses, to avoid a dependency. Asynchronous validation is not
- * supported.
+ * A schema that implements version 1 of [Standard Schema](https://standardschema.dev), such as a Zod, Valibot
+ * or ArkType schema. The SDK declares the part that it uses, to avoid a dependency. Asynchronous validation
+ * is not supported.
  */
 export interface StandardSchema<In = unknown, Out = In> {
   /** Implemented by the schema library. @internal */
@@ -25,7 +28,10 @@ interface SchemaIssue {
 
 const MAX_SHOWN_ISSUES = 3;
 
-/** Returns a function that gives the schema's output for a value. Its error has the schema's issues as `cause`. */
+/**
+ * Returns a function that gives the schema's output for a value. Its error has the schema's issues as
+ * `cause`.
+ */
 export function createValidator<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
   const standard = schema?.['~standard'];
   if (typeof standard?.validate !== 'function') {

@@ -1,13 +1,14 @@
 /**
  * The types of values after a codec or a cache has handled them. They mirror the checks in `plain-data.ts`.
  *
- * TypeScript expands `X[]` and the properties of a mapped type on demand, but a mapped array or tuple immediately. So
- * arrays have their own branches, without which a recursive type would expand forever.
+ * TypeScript expands `X[]` and the properties of a mapped type on demand, but a mapped array or tuple
+ * immediately. So arrays have their own branches, without which a recursive type would expand forever.
  */
 
 /**
- * The type that `json<T>()` returns for a stored `T`. A `Date` becomes a string, another value with `toJSON` becomes
- * the result of that method, and methods become `undefined`. Types that JSON cannot represent become `never`.
+ * The type that `json<T>()` returns for a stored `T`. A `Date` becomes a string, another value with `toJSON`
+ * becomes the result of that method, and methods become `undefined`. Types that JSON cannot represent become
+ * `never`.
  *
  * @typeParam T - The type of the value that was written.
  */
@@ -21,8 +22,9 @@ export type JsonDecoded<T> = Decoded<T, 'json'>;
 export type DeepReadonly<T> = T extends infer Value ? Frozen<Value, []> : never;
 
 /**
- * Implements `DeepReadonly`, whose `infer` keeps a `NearCache` assignable to one of a wider type. `Depth` has an element
- * for each enclosing tuple. Deeply nested tuples count as arrays, which ends the expansion of a recursive tuple.
+ * Implements `DeepReadonly`, whose `infer` keeps a `NearCache` assignable to one of a wider type. `Depth` has
+ * an element for each enclosing tuple. Deeply nested tuples count as arrays, which ends the expansion of a
+ * recursive tuple.
  */
 type Frozen<T, Depth extends unknown[]> = unknown extends T
   ? T
@@ -44,7 +46,9 @@ type Collection = ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>;
 type SetOf<Item> = ReadonlySet<Item> & { readonly get?: never };
 type JsonData = Primitive | readonly JsonData[] | { readonly [key: string]: JsonData };
 
-/** The types without nested values that each format returns as they were written, in addition to `Primitive`. */
+/**
+ * The types without nested values that each format returns as they were written, in addition to `Primitive`.
+ */
 interface Preserved {
   readonly json: never;
   readonly msgpack: bigint | Date | RegExp | ArrayBuffer | ArrayBufferView;
@@ -127,15 +131,16 @@ type EncodableItem<T, Format extends FormatName> = Format extends 'msgpack'
   : Encodable<T, Format>;
 
 /**
- * A write ignores the methods of a class, and rejects a function in an own property. Types do not distinguish the two,
- * so this rejects functions only in object literal types. Unlike classes and interfaces, they extend `Record`.
+ * A write ignores the methods of a class, and rejects a function in an own property. Types do not distinguish
+ * the two, so this rejects functions only in object literal types. Unlike classes and interfaces, they extend
+ * `Record`.
  */
 type EncodableField<T, Owner, Format extends FormatName> =
   | Encodable<T, Format>
   | Extract<T, Owner extends Record<string, unknown> ? undefined : undefined | Callable>;
 
 /**
- * The type of `this` in an overload that applies only if `T` is known to have a part that the format rejects. For a
- * type parameter this is not known, so generic code gets the next overload, and can write its `T`.
+ * The type of `this` in an overload that applies only if `T` is known to have a part that the format rejects.
+ * For a type parameter this is not known, so generic code gets the next overload, and can write its `T`.
  */
 export type IfRejected<T, Format extends FormatName> = [T] extends [Encodable<T, Format>] ? never : unknown;

@@ -10,14 +10,14 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 export type Value = string | Uint8Array;
 
 /**
- * The default type that reads return when writes accept `In`: bytes without a codec, and otherwise `In` itself. It lets
- * you write `Queue<Mail>` instead of `Queue<Mail, Mail>`.
+ * The default type that reads return when writes accept `In`: bytes without a codec, and otherwise `In`
+ * itself. It lets you write `Queue<Mail>` instead of `Queue<Mail, Mail>`.
  */
 export type DecodedValue<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
 
 /**
- * Returns the bytes of a value, and throws if there are more than `maxBytes`. A Uint8Array is not copied, because the
- * request is encoded before the application can modify the array.
+ * Returns the bytes of a value, and throws if there are more than `maxBytes`. A Uint8Array is not copied,
+ * because the request is encoded before the application can modify the array.
  */
 export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checkValueBytes(value);

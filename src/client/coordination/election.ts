@@ -27,7 +27,10 @@ import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from
 /** Options of `campaign` and `lead`. They are the options of a lock, without `label`. */
 export type CampaignOptions = Omit<LockOptions, 'label'>;
 
-/** The pause before `lead` campaigns again after its work has failed, so that a persistent failure causes little load. */
+/**
+ * The pause before `lead` campaigns again after its work has failed, so that a persistent failure causes
+ * little load.
+ */
 const CAMPAIGN_AGAIN_MS = 500;
 
 /**
@@ -59,8 +62,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Waits until this client is the leader, and publishes `value` to observers. Candidates become leader in the order in
-   * which they called `campaign`.
+   * Waits until this client is the leader, and publishes `value` to observers. Candidates become leader in
+   * the order in which they called `campaign`.
    *
    * @param value - The value to publish as the leader, such as the address of this instance.
    * @param options - The TTL of the leadership, and how long to wait.
@@ -83,14 +86,14 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * Campaigns, runs a function as the leader, and campaigns again if the leadership is lost.
    *
    * - If the leadership is lost, `lead` waits for `work` to finish, emits a warning, and campaigns again.
-   * - If `work` throws a transient error, such as `NO_QUORUM` or `TIMEOUT`, `lead` emits a warning, resigns, and
-   *   campaigns again after 500 ms.
-   * - If `work` returns, `options.signal` aborts, or the client is closed, `lead` waits for `work`, resigns and
-   *   resolves.
+   * - If `work` throws a transient error, such as `NO_QUORUM` or `TIMEOUT`, `lead` emits a warning, resigns,
+   *   and campaigns again after 500 ms.
+   * - If `work` returns, `options.signal` aborts, or the client is closed, `lead` waits for `work`, resigns
+   *   and resolves.
    *
    * @param value - The value to publish as the leader, such as the address of this instance.
-   * @param work - Runs for as long as this client should lead. It must finish when its `signal` aborts, which happens
-   *   when the leadership is lost or `options.signal` aborts.
+   * @param work - Runs for as long as this client should lead. It must finish when its `signal` aborts, which
+   *   happens when the leadership is lost or `options.signal` aborts.
    * @param options - The options of `campaign`. `timeoutMs` applies to each campaign.
    * @throws
    * - Any other error that `work` throws before its signal aborts. `lead` resigns first.
@@ -164,8 +167,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Whether `error` shows that the leadership has ended before `lost` could report it. FENCED alone does not, because
-   * the write may have lacked the token of another lock.
+   * Whether `error` shows that the leadership has ended before `lost` could report it. FENCED alone does not,
+   * because the write may have lacked the token of another lock.
    */
   async #isFencedOut(
     error: unknown,
@@ -196,8 +199,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Yields the current leader, and then each new leader. Also yields when the leader changes its value with `proclaim`.
-   * The loop ends when the client is closed.
+   * Yields the current leader, and then each new leader. Also yields when the leader changes its value with
+   * `proclaim`. The loop ends when the client is closed.
    *
    * @param options - The timeout for starting to observe, and a signal that ends the loop.
    */
@@ -208,7 +211,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     // The timeout applies only to the first watch.
     const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
     for (let yieldedRevision = 0, limits = options; ; limits = resumed) {
-      // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
+      // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its
+      // position.
       const candidates = new Map<string, Entry<Out>>();
       const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...limits, from: 'snapshot' });
       try {

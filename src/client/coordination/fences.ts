@@ -1,4 +1,7 @@
-/** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
+/**
+ * Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a
+ * lock.
+ */
 import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
 import { checkArguments, checkOptionNames, optionsOfRead } from '../arguments/checked-options.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
@@ -12,7 +15,10 @@ import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.t
 export interface FencedPrefixInfo {
   /** The protected key prefix, relative to the namespace. */
   readonly prefix: string;
-  /** The lock that protects `prefix`. A lock is identified by the prefix of its own keys: `~lock/jobs/nightly#`. */
+  /**
+   * The lock that protects `prefix`. A lock is identified by the prefix of its own keys:
+   * `~lock/jobs/nightly#`.
+   */
   readonly waitQueue: string;
   /** The identity of the client that protected this prefix with `db.fences.set`, such as `user:ci`. */
   readonly principal: string;
@@ -29,8 +35,8 @@ export interface VerifyResult {
 const NO_OPTIONS = {};
 
 /**
- * Manages fenced prefixes, as `db.fences`. Every write under a fenced prefix must carry the current fencing token of a
- * lock.
+ * Manages fenced prefixes, as `db.fences`. Every write under a fenced prefix must carry the current fencing
+ * token of a lock.
  */
 export class Fences {
   readonly #calls: RequestSender;
@@ -43,9 +49,9 @@ export class Fences {
   }
 
   /**
-   * Protects all keys under a prefix with a lock. From then on, any client's write to these keys rejects with `FENCED`
-   * unless it carries the lock's current fencing token. If a key matches several fenced prefixes, the longest one
-   * applies.
+   * Protects all keys under a prefix with a lock. From then on, any client's write to these keys rejects with
+   * `FENCED` unless it carries the lock's current fencing token. If a key matches several fenced prefixes,
+   * the longest one applies.
    *
    * @param prefix - The key prefix; 2 bytes to 4 KiB, including the prefix of the namespace.
    * @param waitQueue - The lock or election, such as `{ lock: 'nightly' }`.

@@ -1,4 +1,7 @@
-/** Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a key. */
+/**
+ * Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a
+ * key.
+ */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue, waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -25,7 +28,8 @@ export type LockKind = (typeof LOCK_KINDS)[number];
 /** Options of `listLocks` and `listQueues`. */
 export interface ListOptions extends CallOptions {
   /**
-   * Lists only the names that begin with this text. A principal with the permission `use app/*` must pass `app/`.
+   * Lists only the names that begin with this text. A principal with the permission `use app/*` must pass
+   * `app/`.
    *
    * @defaultValue `''`
    */
@@ -58,7 +62,10 @@ export interface LockKindOption {
 
 /** One page of the result of `listLocks` or `listQueues`. */
 export interface ListPage<Item> {
-  /** The items, which may have been read at different revisions. A page can be short or empty even if `next` is set. */
+  /**
+   * The items, which may have been read at different revisions. A page can be short or empty even if `next`
+   * is set.
+   */
   readonly items: readonly Item[];
   /** The value to pass as `after` for the next page; `undefined` on the last page. */
   readonly next: string | undefined;
@@ -146,7 +153,10 @@ export async function listQueues(
   });
 }
 
-/** Deletes the holder's key if `token` holds. A waiter's token deletes nothing, because its key is not the first. */
+/**
+ * Deletes the holder's key if `token` holds. A waiter's token deletes nothing, because its key is not the
+ * first.
+ */
 export async function forceRelease(
   { store, calls }: CoordinationContext,
   names: Names,
@@ -191,7 +201,10 @@ async function listPage<Item>(
   return { items, next: found.length > limit ? page.at(-1) : undefined };
 }
 
-/** Returns names in the order of their keys. It skips over the keys of each name, so a long backlog costs nothing. */
+/**
+ * Returns names in the order of their keys. It skips over the keys of each name, so a long backlog costs
+ * nothing.
+ */
 async function findNames(
   { store }: CoordinationContext,
   names: Names,

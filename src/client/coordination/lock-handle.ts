@@ -27,15 +27,16 @@ export interface CoordinationContext {
 /** Options of `lock`, `tryLock`, `withLock`, `semaphore.acquire` and `queue.take`. */
 export interface LockOptions extends WaitOptions {
   /**
-   * The TTL of the holder's lease, in milliseconds; at least 100, rounded up. If the client crashes or is disconnected,
-   * its lock is released after this time. The SDK renews the lease three times per TTL.
+   * The TTL of the holder's lease, in milliseconds; at least 100, rounded up. If the client crashes or is
+   * disconnected, its lock is released after this time. The SDK renews the lease three times per TTL.
    *
    * @defaultValue `10000`
    */
   readonly ttlMs?: number | undefined;
 
   /**
-   * A label that identifies this client to others, such as the URL of a CI job. `lockStatus` and `listLocks` show it.
+   * A label that identifies this client to others, such as the URL of a CI job. `lockStatus` and `listLocks`
+   * show it.
    *
    * @defaultValue the host name and process ID, such as `'db1 pid 4711'`; empty in browsers
    */
@@ -52,13 +53,14 @@ export interface AcquiredLock {
 }
 
 /**
- * The handle of a held lock or similar resource. It is valid until it is released or lost. Pass it as the `fence`
- * option to make a write conditional on still holding the lock: `db.put(key, value, { fence: held })`.
+ * The handle of a held lock or similar resource. It is valid until it is released or lost. Pass it as the
+ * `fence` option to make a write conditional on still holding the lock:
+ * `db.put(key, value, { fence: held })`.
  */
 export class LockHandle implements AsyncDisposable {
   /**
-   * Identifies the lock by the common prefix of its keys. Another process can pass `{ waitQueue, token }` as the
-   * `fence` option to write on behalf of this holder.
+   * Identifies the lock by the common prefix of its keys. Another process can pass `{ waitQueue, token }` as
+   * the `fence` option to write on behalf of this holder.
    */
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier holders. */
@@ -77,7 +79,8 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this holder.
+   * Applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
+   * holder.
    *
    * @internal
    */
@@ -92,32 +95,33 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * A signal that aborts when this client may have lost the lock, because its key was deleted or its lease was not
-   * renewed within the TTL. Its reason is a `QuorateError`. The SDK never reacquires a lost lock.
+   * A signal that aborts when this client may have lost the lock, because its key was deleted or its lease
+   * was not renewed within the TTL. Its reason is a `QuorateError`. The SDK never reacquires a lost lock.
    *
-   * Calling `release` does not abort the signal. If the application never reads this property, the SDK reports a loss
-   * as a warning.
+   * Calling `release` does not abort the signal. If the application never reads this property, the SDK
+   * reports a loss as a warning.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;
   }
 
   /**
-   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lock is lost or released.
+   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lock is lost or
+   * released.
    */
   get remainingMs(): number {
     return this.#lease.remainingMs;
   }
 
   /**
-   * Releases the lock, so that the next waiting client can acquire it. If the cluster is unreachable, the lock is
-   * released when its lease expires.
+   * Releases the lock, so that the next waiting client can acquire it. If the cluster is unreachable, the
+   * lock is released when its lease expires.
    */
   async release(): Promise<void> {
     checkNoOptions(arguments[0]);
     this.#stopMonitoring();
-    // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A lost lease
-    // is revoked in the background, without waiting.
+    // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A
+    // lost lease is revoked in the background, without waiting.
     this.#released ??= this.#calls.driver.trace('release', this.waitQueue, () => this.#lease.end());
     if (!this.lost.aborted) await this.#released;
   }
@@ -129,8 +133,8 @@ export class LockHandle implements AsyncDisposable {
 }
 
 /**
- * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's deadline and
- * abort signal (`deadline`), and a text that identifies this client (`label`).
+ * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's
+ * deadline and abort signal (`deadline`), and a text that identifies this client (`label`).
  */
 export interface AcquireAttempt {
   readonly lease: Lease;
@@ -139,10 +143,10 @@ export interface AcquireAttempt {
 }
 
 /**
- * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with that
- * lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of the attempt
- * that is still in flight then fails. After a transient failure or the loss of the lease, the attempt is retried with a
- * new lease.
+ * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with
+ * that lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of
+ * the attempt that is still in flight then fails. After a transient failure or the loss of the lease, the
+ * attempt is retried with a new lease.
  */
 export async function acquireWithLease<T>(
   context: CoordinationContext,
@@ -172,8 +176,8 @@ async function attemptUntilDone<T>(
       await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
       if (isTransient(error)) await deadline.backOff(error);
       else if (!lease.lost.aborted && !isLeaseGone(error)) throw error;
-      // A lease that this client has given up can outlast an outage. The next attempt would then wait behind its own
-      // old key.
+      // A lease that this client has given up can outlast an outage. The next attempt would then wait behind
+      // its own old key.
       await deadline.revoke(lease);
     }
   }

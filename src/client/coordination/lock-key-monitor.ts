@@ -1,6 +1,6 @@
 /**
- * Detects when a lock holder's sequential key (the key that represents its hold on the lock) is deleted, for example by
- * another client. The holder must be notified, because another client can then acquire the lock.
+ * Detects when a lock holder's sequential key (the key that represents its hold on the lock) is deleted, for
+ * example by another client. The holder must be notified, because another client can then acquire the lock.
  * `keepRegistered` monitors its key in the same way.
  */
 import { QuorateError } from '../../wire/errors.ts';
@@ -20,11 +20,15 @@ import type { RequestSender } from '../requests/request-sender.ts';
 import { untraced } from '../requests/untraced.ts';
 
 /**
- * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such keys, which
- * is a quarter of a node's watch limit per connection. It polls any further keys, three times per lease TTL.
+ * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such
+ * keys, which is a quarter of a node's watch limit per connection. It polls any further keys, three times per
+ * lease TTL.
  */
 const MAX_WATCHES = 256;
-/** Most locks are released sooner, and so cost no watch. The watch misses nothing: it begins at the key's creation. */
+/**
+ * Most locks are released sooner, and so cost no watch. The watch misses nothing: it begins at the key's
+ * creation.
+ */
 const WATCH_AFTER_MS = 10;
 
 const NO_OP = (): void => {};
@@ -46,8 +50,8 @@ export class LockKeyMonitor {
   }
 
   /**
-   * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease and aborts
-   * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
+   * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease
+   * and aborts `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
   monitor(sequentialKey: LockHolderKey, lease: Lease, urgency: WatchUrgency = 'normal'): () => void {
     // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
@@ -68,8 +72,8 @@ export class LockKeyMonitor {
       const seen = await this.#store.getWithMetadata(sequentialKey.key, untraced({})).catch(() => null);
       if (isOver) return;
       if (seen === null) schedulePoll();
-      // Compare the creation revision, because another holder may have re-created the key. For example, every worker
-      // that claims the same queue item uses the same key.
+      // Compare the creation revision, because another holder may have re-created the key. For example, every
+      // worker that claims the same queue item uses the same key.
       else if ((seen.entry?.createRevision ?? Infinity) > sequentialKey.revision) onDeleted();
       else watch(seen.revision + 1);
     };
@@ -89,8 +93,8 @@ export class LockKeyMonitor {
   }
 
   /**
-   * Calls `onDeleted` when the key is deleted, and `ended` if the watch fails, for example after compaction. Returns a
-   * function that closes the watch.
+   * Calls `onDeleted` when the key is deleted, and `ended` if the watch fails, for example after compaction.
+   * Returns a function that closes the watch.
    */
   #watchForDeletion(
     key: Key,

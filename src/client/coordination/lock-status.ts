@@ -22,7 +22,10 @@ export interface LockContender {
 export interface LockStatus {
   /** The holder of the lock; `undefined` if the lock is free. */
   readonly holder: LockContender | undefined;
-  /** The time until the holder's lease expires, in milliseconds; `undefined` if there is no holder or no lease. */
+  /**
+   * The time until the holder's lease expires, in milliseconds; `undefined` if there is no holder or no
+   * lease.
+   */
   readonly remainingMs: number | undefined;
   /** The waiting clients, in the order in which they will get the lock. */
   readonly waiting: readonly LockContender[];
@@ -45,8 +48,8 @@ async function readStatus(
   const limits = calls.deadline(untraced(options));
   const waitQueue: LockContender[] = [];
   for await (const sequentialKey of store.scan({ prefix }, limits())) {
-    // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because
-    // its timeout applies to each page separately.
+    // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this,
+    // because its timeout applies to each page separately.
     limits();
     waitQueue.push(toContender(sequentialKey));
   }

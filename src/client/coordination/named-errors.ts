@@ -4,8 +4,8 @@ import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 
 /**
- * Traces `work` as one call, whose requests must be `untraced`. If it fails, its error begins with the name, such as
- * `lock "nightly": …`. `waitQueue` is the lock's key prefix.
+ * Traces `work` as one call, whose requests must be `untraced`. If it fails, its error begins with the name,
+ * such as `lock "nightly": …`. `waitQueue` is the lock's key prefix.
  */
 export function namedCall<T>(
   calls: RequestSender,

@@ -24,7 +24,9 @@ interface ClaimedJob<Out> {
 
 const NO_FAILURE = new Uint8Array(0);
 
-/** A worker's hold on one job, until the cluster has confirmed the end of the attempt, or the hold is lost. */
+/**
+ * A worker's hold on one job, until the cluster has confirmed the end of the attempt, or the hold is lost.
+ */
 export class JobClaim<Out> {
   readonly job: ClaimedJob<Out>;
   /** Resolves with null if the cluster has recorded the end, and else with the error. */
@@ -38,7 +40,10 @@ export class JobClaim<Out> {
   /** Null once the claim has settled. */
   #resolve: ((error: QuorateError | null) => void) | null = null;
   #loss: QuorateError | undefined;
-  /** Whether a transaction has completed the job. It cannot run again, so losing the claim is no longer an error. */
+  /**
+   * Whether a transaction has completed the job. It cannot run again, so losing the claim is no longer an
+   * error.
+   */
   #isCommitted = false;
   /** Exists only if the application has asked for the signal. */
   #lost: AbortController | undefined;

@@ -1,4 +1,7 @@
-/** The claims of a worker under one lease, and the one write (`queueTake`) that completes some of them and takes new ones. */
+/**
+ * The claims of a worker under one lease, and the one write (`queueTake`) that completes some of them and
+ * takes new ones.
+ */
 import { encoder, lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
@@ -72,7 +75,9 @@ export class QueueClaims<Out> {
     return this.lease.remainingMs < this.lease.ttlMs * (1 - 1 / RENEWALS_PER_TTL);
   }
 
-  /** Sends the queued job outcomes, and returns up to `wanted` new claims. Only one call may run at a time. */
+  /**
+   * Sends the queued job outcomes, and returns up to `wanted` new claims. Only one call may run at a time.
+   */
   async exchange(
     wanted: number,
     isolation: { readonly mayRunAlone: boolean; readonly prefersRegular: boolean },
@@ -133,8 +138,9 @@ export class QueueClaims<Out> {
   }
 
   /**
-   * Handlers that compute after an `await` can resume one after the other in a single turn, in which the lease's timer
-   * cannot run. A renewal between two of them keeps the lease in the cluster, so that their outcomes still count.
+   * Handlers that compute after an `await` can resume one after the other in a single turn, in which the
+   * lease's timer cannot run. A renewal between two of them keeps the lease in the cluster, so that their
+   * outcomes still count.
    */
   #forceLateRenewal(): void {
     const { id, ttlMs, remainingMs } = this.lease;

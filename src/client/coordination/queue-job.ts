@@ -18,15 +18,17 @@ const DISPOSED = 'the job was disposed without calling done(); to record a reaso
 
 abstract class JobData<Out> {
   /**
-   * The job ID, which is unique in its queue. It is the revision of the push, such as `42`, with a suffix for further
-   * jobs of the same transaction, such as `42-1`.
+   * The job ID, which is unique in its queue. It is the revision of the push, such as `42`, with a suffix for
+   * further jobs of the same transaction, such as `42-1`.
    */
   readonly id: string;
   /** The `type` that was given to `push`. */
   readonly type: string | undefined;
   /** The entry that stores the payload. Without a codec, read it with `entry.text()` or `entry.json()`. */
   readonly entry: Entry<Out>;
-  /** The payload, decoded by the queue's codec; bytes without one. Throws `VALUE_INVALID` if decoding fails. */
+  /**
+   * The payload, decoded by the queue's codec; bytes without one. Throws `VALUE_INVALID` if decoding fails.
+   */
   declare readonly value: Out;
 
   constructor(entry: Entry<Out>, state: JobState) {
@@ -38,8 +40,8 @@ abstract class JobData<Out> {
   }
 
   /**
-   * Returns the job for `JSON.stringify`. The payload appears only in `entry`, so that a job can be logged even if its
-   * payload cannot be decoded.
+   * Returns the job for `JSON.stringify`. The payload appears only in `entry`, so that a job can be logged
+   * even if its payload cannot be decoded.
    */
   toJSON(): object {
     const names = Object.keys(this).filter((name) => name !== 'value');
@@ -90,11 +92,12 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
 }
 
 /**
- * One attempt at a job, from `queue.work` or `queue.take`. Pass it as the `fence` option to apply a write only while
- * this worker holds the job.
+ * One attempt at a job, from `queue.work` or `queue.take`. Pass it as the `fence` option to apply a write
+ * only while this worker holds the job.
  *
- * The first call to `done`, `fail` or `giveBack`, or the commit of `tx.complete`, determines the outcome of the attempt.
- * The `timeoutMs` and `signal` options of these methods limit only the wait for the cluster's confirmation.
+ * The first call to `done`, `fail` or `giveBack`, or the commit of `tx.complete`, determines the outcome of
+ * the attempt. The `timeoutMs` and `signal` options of these methods limit only the wait for the cluster's
+ * confirmation.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -134,7 +137,9 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.#context = context;
   }
 
-  /** Always the same object, so that a transaction recognizes a job that it has already been given. @internal */
+  /**
+   * Always the same object, so that a transaction recognizes a job that it has already been given. @internal
+   */
   get [COMPLETION_TARGET](): CompletionTarget {
     const claim = this.#claim;
     const view = this.#context.store[VIEW_PROPERTY];
@@ -153,15 +158,18 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   /**
-   * A signal that aborts when another worker may receive the job before this attempt has finished. Its reason is a
-   * `QuorateError`. If a handler reads this property and returns after the signal has aborted, the attempt counts as
-   * failed.
+   * A signal that aborts when another worker may receive the job before this attempt has finished. Its reason
+   * is a `QuorateError`. If a handler reads this property and returns after the signal has aborted, the
+   * attempt counts as failed.
    */
   get lost(): AbortSignal {
     return this.#claim.lost;
   }
 
-  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the attempt has finished. */
+  /**
+   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the attempt has
+   * finished.
+   */
   get remainingMs(): number {
     return this.#claim.remainingMs;
   }
@@ -183,8 +191,8 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   /**
-   * Fails the attempt. The job is retried after its backoff, or moves to the dead-letter queue if this was its last
-   * attempt.
+   * Fails the attempt. The job is retried after its backoff, or moves to the dead-letter queue if this was
+   * its last attempt.
    *
    * @param error - The reason. Its message, causes and stack trace are stored with the job.
    * @param options - Set `retry: false` to move the job to the dead-letter queue immediately.
@@ -207,7 +215,9 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
   }
 
-  /** Fails the attempt at the end of an `await using` block, unless it has finished already. Never rejects. */
+  /**
+   * Fails the attempt at the end of an `await using` block, unless it has finished already. Never rejects.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(DISPOSED)]);
   }

@@ -55,7 +55,8 @@ export class QueueStore<Out> {
   }
 
   async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
-    // The payload has a read of its own, because the largest value is readable only as the single record of a response.
+    // The payload has a read of its own, because the largest value is readable only as the single record of a
+    // response.
     const steps = STATE_DIRECTORIES.map((dir) => ({ get: this.key(dir, id) }));
     const [entry, { results: states }] = await Promise.all([
       this.#keys.get(this.key('item', id), limits),
@@ -77,8 +78,8 @@ export class QueueStore<Out> {
   }
 
   /**
-   * Deletes the job if it has one of these statuses, and returns whether it had. `release` says when its `dedupId` is
-   * released before `dedupMs` has passed.
+   * Deletes the job if it has one of these statuses, and returns whether it had. `release` says when its
+   * `dedupId` is released before `dedupMs` has passed.
    */
   async delete(
     id: string,
@@ -117,7 +118,10 @@ export class QueueStore<Out> {
     return (await store.txn({ when: withDedupId, do: all }, limits)).succeeded;
   }
 
-  /** Deletes the jobs of these statuses, and returns their number. Skips later pushes, so that it always terminates. */
+  /**
+   * Deletes the jobs of these statuses, and returns their number. Skips later pushes, so that it always
+   * terminates.
+   */
   async purge(statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<number> {
     const prefix = this.key('item');
     const range = { after: '', before: '0', size: PURGE_BATCH_JOBS };

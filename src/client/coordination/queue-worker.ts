@@ -1,4 +1,7 @@
-/** Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for each. */
+/**
+ * Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for
+ * each.
+ */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import {
@@ -22,16 +25,16 @@ import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
 /**
- * A function that processes a job, and may be asynchronous. Returning completes the job, and throwing fails the
- * attempt.
+ * A function that processes a job, and may be asynchronous. Returning completes the job, and throwing fails
+ * the attempt.
  */
 export type JobHandler<Out = Uint8Array> = (job: Job<Out>) => unknown;
 
 /**
  * Options of `queue.work`.
  *
- * `ttlMs` is how long a crashed worker keeps its jobs. A handler may run for longer, but should block the event loop
- * for less than half of that time. Use a lower `concurrency` for CPU-intensive handlers.
+ * `ttlMs` is how long a crashed worker keeps its jobs. A handler may run for longer, but should block the
+ * event loop for less than half of that time. Use a lower `concurrency` for CPU-intensive handlers.
  */
 export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs' | 'label'> {
   /**
@@ -46,16 +49,16 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
 
   /**
    * Fails an attempt whose handler takes longer than this many milliseconds; at least 1. `job.lost` then
-   * aborts, and the worker continues without waiting. A handler that ignores `job.lost` can overlap with the next
-   * attempt, and can still be running after `work` has resolved.
+   * aborts, and the worker continues without waiting. A handler that ignores `job.lost` can overlap with the
+   * next attempt, and can still be running after `work` has resolved.
    *
    * @defaultValue no limit
    */
   readonly jobTimeoutMs?: number | undefined;
 
   /**
-   * Called with each handler or request error that does not stop the worker. `job` is `undefined` if the worker was
-   * fetching jobs. If this function throws, the worker stops and `work` rejects.
+   * Called with each handler or request error that does not stop the worker. `job` is `undefined` if the
+   * worker was fetching jobs. If this function throws, the worker stops and `work` rejects.
    *
    * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
@@ -67,11 +70,16 @@ type ClaimHandler<Out> = (job: Job<Out>, claim: JobClaim<Out>) => unknown;
 const MIN_TTL_MS = 100;
 /** After starting handlers for this long, the worker lets their results and the renewal of its lease out. */
 const SLICE_MS = 20;
-/** How long and how often `#probe` follows a handler, and the gap in the event loop that counts as computing. */
+/**
+ * How long and how often `#probe` follows a handler, and the gap in the event loop that counts as computing.
+ */
 const PROBE_MS = 50;
 const PROBE_INTERVAL_MS = 5_000;
 const BLOCKED_MS = 100;
-/** A stopping worker waits for the cluster until both have passed. With `db.close`, that fits into `docker stop`. */
+/**
+ * A stopping worker waits for the cluster until both have passed. With `db.close`, that fits into
+ * `docker stop`.
+ */
 const AFTER_STOP_MS = 5_000;
 const AFTER_LAST_HANDLER_MS = 2_000;
 
@@ -212,7 +220,8 @@ export class QueueWorker<Out> {
   /** Returns when the worker has stopped and holds no job. Throws when the lease is lost. */
   async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
-    // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
+    // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole
+    // worker.
     let drainUntil = Infinity;
     let aloneUntil = 0;
     for (;;) {
@@ -229,7 +238,8 @@ export class QueueWorker<Out> {
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
       const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
-      // A stopping worker releases its `idle/` or `alone/` key with a request for no jobs, so that others take over.
+      // A stopping worker releases its `idle/` or `alone/` key with a request for no jobs, so that others
+      // take over.
       const mayBeRegistered = claims.last.isIdle || (claims.last.wanted > 0 && this.#concurrency > 1);
       // Job outcomes are sent even if the lease counts as lost here, because the cluster may still have it.
       if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && mayBeRegistered)) {
@@ -270,8 +280,9 @@ export class QueueWorker<Out> {
   }
 
   /**
-   * Lets a handler run ahead of the others, to see whether it computes after an `await`. If so, the next one runs ahead too.
-   * Started together, such handlers would resume from the same response, and block the renewal for the sum of their times.
+   * Lets a handler run ahead of the others, to see whether it computes after an `await`. If so, the next one
+   * runs ahead too. Started together, such handlers would resume from the same response, and block the
+   * renewal for the sum of their times.
    */
   async #probe(claim: JobClaim<Out>): Promise<void> {
     if (!this.#handling.has(claim)) return;
@@ -281,7 +292,8 @@ export class QueueWorker<Out> {
       await this.#nextChange(SLICE_MS);
       const gapMs = Math.min(driver.now() - now, CLAIM_RETRY_DELAY_MS);
       if (gapMs < BLOCKED_MS) continue;
-      // The next handler gets as long as this one has computed, so that one slow response does not release all others.
+      // The next handler gets as long as this one has computed, so that one slow response does not release
+      // all others.
       this.#nextProbe.forMs = Math.max(this.#nextProbe.forMs, gapMs);
       return;
     }
@@ -348,7 +360,8 @@ export class QueueWorker<Out> {
     if (!this.isStopping || this.#handling.size > 0 || this.#cancelGiveUp !== undefined) return;
     const { driver } = this.#calls;
     const timeoutMs = Math.max(AFTER_LAST_HANDLER_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
-    // Like a default timeout, this does not run while the last write waits behind a burst that the cluster serves.
+    // Like a default timeout, this does not run while the last write waits behind a burst that the cluster
+    // serves.
     const leftMs = driver.countDown({ ...this.#calls.limits({}), timeoutMs });
     const check = (): void => {
       if (leftMs() > 0) {

@@ -62,9 +62,9 @@ export interface PurgeOptions extends CallOptions {
 }
 
 /**
- * A work queue, returned by `db.queue`. A job is held by one worker at a time, and stays in the queue until an attempt
- * succeeds. A failed job is retried with exponential backoff, and moves to the dead-letter queue after its last
- * attempt.
+ * A work queue, returned by `db.queue`. A job is held by one worker at a time, and stays in the queue until
+ * an attempt succeeds. A failed job is retried with exponential backoff, and moves to the dead-letter queue
+ * after its last attempt.
  *
  * Delivery is at least once: if a worker crashes just before it completes a job, the job runs again.
  *
@@ -96,15 +96,15 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push` or a `push`
-   * step instead.
+   * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push`
+   * or a `push` step instead.
    *
    * @param value - The payload: text or bytes, or a value that the codec accepts.
    * @param options - The delay, deduplication ID and retry policy of the job.
    * @throws
    * - `FENCED` if the `fence` token is stale.
-   * - `INVALID_ARGUMENT` if it is called inside `transact`, because the job would not be part of the transaction.
-   *   Browsers cannot detect this mistake.
+   * - `INVALID_ARGUMENT` if it is called inside `transact`, because the job would not be part of the
+   *   transaction. Browsers cannot detect this mistake.
    */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     checkArguments('push', arguments, 2);
@@ -117,12 +117,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Runs a worker that calls a handler for each job, and that continues through outages. The job is completed when the
-   * handler returns. The attempt fails if the handler throws, or if the worker crashes or is disconnected for `ttlMs`.
+   * Runs a worker that calls a handler for each job, and that continues through outages. The job is completed
+   * when the handler returns. The attempt fails if the handler throws, or if the worker crashes or is
+   * disconnected for `ttlMs`.
    *
-   * To shut down, abort `signal`, await this call, and then close the client. Closing the client first fails the
-   * running attempts. If the cluster is unavailable, the worker gives up 5 seconds after the abort or 2 seconds after
-   * its last handler, whichever is later. Jobs whose results it could not record may run again.
+   * To shut down, abort `signal`, await this call, and then close the client. Closing the client first fails
+   * the running attempts. If the cluster is unavailable, the worker gives up 5 seconds after the abort or 2
+   * seconds after its last handler, whichever is later. Jobs whose results it could not record may run again.
    *
    * @param handler - Processes one job.
    * @param options - The concurrency, the job timeout, and the signal that stops the worker.
@@ -140,8 +141,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail`,
-   * `job.giveBack` or `tx.complete`. Most applications use `work` instead.
+   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`,
+   * `job.fail`, `job.giveBack` or `tx.complete`. Most applications use `work` instead.
    *
    * @param options - The TTL, the name of the holder, and how long to wait.
    * @throws
@@ -255,8 +256,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a job that is not running. Removing a waiting or delayed job releases its `dedupId`. The `dedupId` of a
-   * dead-letter job stays reserved until `dedupMs` after the push, like that of a completed job.
+   * Deletes a job that is not running. Removing a waiting or delayed job releases its `dedupId`. The
+   * `dedupId` of a dead-letter job stays reserved until `dedupMs` after the push, like that of a completed
+   * job.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
@@ -271,8 +273,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes the waiting, delayed and dead-letter jobs, and releases their deduplication IDs. Running jobs and jobs that
-   * are pushed later are not affected. The call deletes in batches and is not atomic, so repeat it after an error.
+   * Deletes the waiting, delayed and dead-letter jobs, and releases their deduplication IDs. Running jobs and
+   * jobs that are pushed later are not affected. The call deletes in batches and is not atomic, so repeat it
+   * after an error.
    *
    * @param options - The status to delete. `timeoutMs` applies to each batch.
    * @returns The number of deleted jobs.

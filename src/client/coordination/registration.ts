@@ -24,9 +24,10 @@ export interface RegistrationOptions {
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * Called with `LEASE_NOT_FOUND` each time that the key may have been lost, and with the error of each failed attempt
-   * to write it. The next attempt waits for this function. If it throws, the call rejects. A key counts as possibly
-   * lost once `ttlMs` has passed without a successful renewal, even if it then survives the outage.
+   * Called with `LEASE_NOT_FOUND` each time that the key may have been lost, and with the error of each
+   * failed attempt to write it. The next attempt waits for this function. If it throws, the call rejects. A
+   * key counts as possibly lost once `ttlMs` has passed without a successful renewal, even if it then
+   * survives the outage.
    *
    * An overwrite by another client is not reported as a loss.
    *
@@ -42,9 +43,15 @@ interface Registration {
 
 /** Limits the load if the cluster keeps rejecting the key, or another client keeps deleting it. */
 const RETRY_DELAY_MS = 250;
-/** The delay doubles after each failed attempt, because a fleet that retries quickly keeps a cluster overloaded. */
+/**
+ * The delay doubles after each failed attempt, because a fleet that retries quickly keeps a cluster
+ * overloaded.
+ */
 const MAX_RETRY_DELAY_MS = 4_000;
-/** The shortest timeout of each request after one has timed out. On very slow disks, a write waits for two syncs of 5 s. */
+/**
+ * The shortest timeout of each request after one has timed out. On very slow disks, a write waits for two
+ * syncs of 5 s.
+ */
 const SLOW_TIMEOUT_MS = 15_000;
 
 export async function keepRegistered(
@@ -94,9 +101,9 @@ async function* registerUntilStopped(
 }
 
 /**
- * Holds the key on one lease, until the signal aborts or the key is known to be gone. Yields an error for each possible
- * loss. A lease that was not renewed in time is kept, because it usually outlives an outage. A new lease would need
- * two more writes from every client, just when the cluster is slow.
+ * Holds the key on one lease, until the signal aborts or the key is known to be gone. Yields an error for
+ * each possible loss. A lease that was not renewed in time is kept, because it usually outlives an outage. A
+ * new lease would need two more writes from every client, just when the cluster is slow.
  */
 async function* registerOnce(
   { calls, leases, store, monitor }: CoordinationContext,
@@ -131,7 +138,8 @@ async function* registerOnce(
     throw error;
   } finally {
     stopMonitoring?.();
-    // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a deletion.
+    // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a
+    // deletion.
     if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Implements semaphores. The first waiting client waits for a free permit, and each of the others for its predecessor:
+ * Implements semaphores. The first waiting client waits for a free permit, and each of the others for its
+ * predecessor:
  *
  *   ~semaphore/exports#held/0000000000000042   has a permit
  *   ~semaphore/exports#next/0000000000000057   waits for a permit

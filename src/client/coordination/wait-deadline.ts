@@ -15,15 +15,17 @@ import { untraced } from '../requests/untraced.ts';
 /** Options of calls that wait for other clients, such as `lock` and `campaign`. */
 export interface WaitOptions extends CallOptions {
   /**
-   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1, or `Infinity`. The call then rejects with `TIMEOUT`,
-   * or with the error that says why the cluster is not available. The `timeoutMs` of `connect` does not apply.
+   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1, or `Infinity`. The call then rejects with
+   * `TIMEOUT`, or with the error that says why the cluster is not available. The `timeoutMs` of `connect`
+   * does not apply.
    *
    * @defaultValue `Infinity`: the call also waits through failovers, outages and overload
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Cancels the wait, so that the call rejects with `ABORTED`. It does not release a lock that was already acquired.
+   * Cancels the wait, so that the call rejects with `ABORTED`. It does not release a lock that was already
+   * acquired.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -61,7 +63,10 @@ export class WaitDeadline {
   /** Number of transient failures since the last response. The backoff grows with it. */
   #failures = 0;
 
-  /** `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
+  /**
+   * `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error
+   * messages.
+   */
   constructor(calls: RequestSender, waitQueue: string, options: WaitOptions) {
     this.#calls = calls;
     this.#waitQueue = waitQueue;
@@ -72,14 +77,17 @@ export class WaitDeadline {
   }
 
   /**
-   * Runs a request, and retries it after each transient failure that has changed nothing. Without the retries, a client
-   * that waits for a lock would lose its position among the waiting clients.
+   * Runs a request, and retries it after each transient failure that has changed nothing. Without the
+   * retries, a client that waits for a lock would lose its position among the waiting clients.
    */
   async retry<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
     return await this.#sendUntilResponse(send, ({ outcome }) => outcome === 'not-applied');
   }
 
-  /** Like `retry`, for a request that is harmless to apply twice: it is also retried if its outcome is unknown. */
+  /**
+   * Like `retry`, for a request that is harmless to apply twice: it is also retried if its outcome is
+   * unknown.
+   */
   async repeat<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
     return await this.#sendUntilResponse(send, () => true);
   }
@@ -100,7 +108,10 @@ export class WaitDeadline {
     }
   }
 
-  /** Pauses after a transient failure. Throws `error` if the deadline passes, because it says why the call failed. */
+  /**
+   * Pauses after a transient failure. Throws `error` if the deadline passes, because it says why the call
+   * failed.
+   */
   async backOff(error: QuorateError): Promise<void> {
     const { driver } = this.#calls;
     const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
@@ -110,7 +121,10 @@ export class WaitDeadline {
     if (pauseMs >= leftMs || this.#leftMs() <= 0) throw error;
   }
 
-  /** Revokes a lease, even through an outage. Afterwards its keys are gone, unless the client may no longer revoke it. */
+  /**
+   * Revokes a lease, even through an outage. Afterwards its keys are gone, unless the client may no longer
+   * revoke it.
+   */
   async revoke(lease: Lease): Promise<void> {
     try {
       await this.repeat((limits) => lease.revoke(limits));
@@ -139,8 +153,8 @@ export class WaitDeadline {
 
   /**
    * Waits until enough keys are deleted. Also resolves without that at the deadline, when the call is
-   * aborted, if the revision was compacted, or after a transient failure of the watch. The caller must then read the
-   * keys again. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
+   * aborted, if the revision was compacted, or after a transient failure of the watch. The caller must then
+   * read the keys again. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
   async waitForDeletions({ range, revision, until }: AwaitedDeletions, lost: AbortSignal): Promise<void> {
     lost.throwIfAborted();

@@ -6,9 +6,10 @@
  *   ~lock/nightly#0000000000000057   watches 42 to 57
  *   ~lock/nightly#0000000000000061   watches 42 to 61
  *
- * No key can appear before an existing one. So a client that knows all keys before its own holds the lock as soon as it
- * has seen their deletions, without another request. A client further back watches only the nearest keys, and reads
- * again when one is deleted. So a release wakes at most `WATCHED_AHEAD` clients, however many wait.
+ * No key can appear before an existing one. So a client that knows all keys before its own holds the lock as
+ * soon as it has seen their deletions, without another request. A client further back watches only the
+ * nearest keys, and reads again when one is deleted. So a release wakes at most `WATCHED_AHEAD` clients,
+ * however many wait.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { toSequentialKey, type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';

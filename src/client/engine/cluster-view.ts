@@ -10,7 +10,10 @@ import type { NodeConnection } from './state/node-connection.ts';
 const WILDCARD_HOSTS = new Set(['0.0.0.0', '::']);
 
 export class ClusterView {
-  /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are rejected. */
+  /**
+   * The cluster id, from the options or else from the first node's handshake. Nodes with another id are
+   * rejected.
+   */
   clusterId: string | null;
   /** The ids of the clusters that recoveries have replaced by this one. The client never returns to them. */
   originalClusters: readonly string[] = [];
@@ -44,8 +47,8 @@ export class ClusterView {
    */
   update({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
-    // Ignore a report that has an older membership index and lists different members. If it lists the same members,
-    // accept it despite its index, because their addresses may be newer.
+    // Ignore a report that has an older membership index and lists different members. If it lists the same
+    // members, accept it despite its index, because their addresses may be newer.
     if (membersIndex < this.#membersIndex && joinMemberIds(members) !== joinMemberIds(this.#members)) {
       return false;
     }
@@ -60,8 +63,8 @@ function joinMemberIds(members: readonly TopologyMember[]): string {
 }
 
 /**
- * Returns the id of the leader that the connected nodes report for the highest term. Returns null if they report none,
- * or if the reported leader itself says that it does not lead in that term.
+ * Returns the id of the leader that the connected nodes report for the highest term. Returns null if they
+ * report none, or if the reported leader itself says that it does not lead in that term.
  */
 export function reportedLeader(links: readonly NodeConnection[]): string | null {
   let term = -1;
@@ -77,9 +80,9 @@ export function reportedLeader(links: readonly NodeConnection[]): string | null 
 }
 
 /**
- * Whether two nodes lead different histories, because one runs on an old copy with the same cluster id. That is so if
- * neither is a member for the other. It is also so if one is its own only member and the other has a newer membership,
- * since only the first could have made that change.
+ * Whether two nodes lead different histories, because one runs on an old copy with the same cluster id. That
+ * is so if neither is a member for the other. It is also so if one is its own only member and the other has a
+ * newer membership, since only the first could have made that change.
  */
 export function hasConflictingLeaders(links: readonly NodeConnection[]): boolean {
   const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
@@ -102,8 +105,8 @@ function listsAsMember({ view }: NodeConnection, other: NodeConnection): boolean
 }
 
 /**
- * Returns a map from each member's client address to the member's id. A node that has just started may report a member
- * without an address. For such a member, the map uses the addresses already recorded in `endpoints`.
+ * Returns a map from each member's client address to the member's id. A node that has just started may report
+ * a member without an address. For such a member, the map uses the addresses already recorded in `endpoints`.
  */
 export function memberIdsByAddress(
   { members }: Topology,
@@ -119,7 +122,10 @@ export function memberIdsByAddress(
   return named;
 }
 
-/** Returns the member's client address as normalized `host:port`; null if it is missing, invalid or a wildcard. */
+/**
+ * Returns the member's client address as normalized `host:port`; null if it is missing, invalid or a
+ * wildcard.
+ */
 function addressOf(member: TopologyMember): string | null {
   if (member.client === '') return null;
   try {

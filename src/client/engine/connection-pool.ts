@@ -1,12 +1,13 @@
 /**
- * Keeps one connection to each known node, so that a new leader is already connected after a failover. Decides when to
- * connect, ping and disconnect. Each address goes through these phases:
+ * Keeps one connection to each known node, so that a new leader is already connected after a failover.
+ * Decides when to connect, ping and disconnect. Each address goes through these phases:
  *
  *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
  *
- * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has responded
- * or failed once, or `SEED_TIMEOUT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
- * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
+ * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL
+ * has responded or failed once, or `SEED_TIMEOUT_MS` after the first handshake. If it has met two clusters by
+ * then, it uses neither. A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster:
+ * the client switches to it for good.
  */
 import type { Millis } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -80,13 +81,16 @@ export class ConnectionPool {
   #nextConnection: ConnectionId = 1;
   #seedsMs = SEED_TIMEOUT_MS;
   #hasConflictingLeaders = false;
-  /** Since when the only connection has led through a proxy to a node without a leader; null if it does not. */
+  /**
+   * Since when the only connection has led through a proxy to a node without a leader; null if it does not.
+   */
   #strandedSince: Millis | null = null;
   /** Until when the client counts as active, and until when it measures its distance to all nodes. */
   #activeUntil: Millis = Number.NEGATIVE_INFINITY;
   #measuresUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.
+   * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null
+   * once settled.
    */
   #settlesAt: Millis | null;
 
@@ -111,7 +115,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns an error if the addresses lead to two clusters, unless the application has named one by its id; otherwise null.
+   * Returns an error if the addresses lead to two clusters, unless the application has named one by its id;
+   * otherwise null.
    */
   conflict(): QuorateError | null {
     const isConflict =
@@ -121,8 +126,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns an error if no node of the client's cluster is connected, and another cluster responds at the address of
-   * one; otherwise null. If the application has named its cluster by ID, a restart would not help.
+   * Returns an error if no node of the client's cluster is connected, and another cluster responds at the
+   * address of one; otherwise null. If the application has named its cluster by ID, a restart would not help.
    */
   #replacement(): QuorateError | null {
     if (this.#links.length > 0 || this.#options.clusterId !== null) return null;
@@ -157,7 +162,10 @@ export class ConnectionPool {
     return reportedLeader(this.#links);
   }
 
-  /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
+  /**
+   * Returns the state of an established connection; undefined if its handshake is incomplete or it has
+   * closed.
+   */
   linkOf(connection: ConnectionId): NodeConnection | undefined {
     const phase = this.#byConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
@@ -169,7 +177,8 @@ export class ConnectionPool {
     endpoint.helloAt = now;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
-    // A node of an original cluster would reject the recovered cluster's id like any other. Its welcome tells the two cases apart.
+    // A node of an original cluster would reject the recovered cluster's id like any other. Its welcome tells
+    // the two cases apart.
     const clusterId = this.view.originalClusters.length === 0 ? this.view.clusterId : null;
     const hello = { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId } as const;
     const isReconnecting = this.#reachedAt.size > 0 && this.#links.every(({ leaving }) => leaving);
@@ -252,7 +261,9 @@ export class ConnectionPool {
     endpoint.onClosed(now, this.#random);
   }
 
-  /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
+  /**
+   * Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason.
+   */
   rejected(connection: ConnectionId, failed: FailedMessage, now: Millis): void {
     const error = errorFromFailedMessage(failed);
     const hasLostData = error.code === 'NOT_BOOTSTRAPPED' && this.view.clusterId !== null;
@@ -296,7 +307,10 @@ export class ConnectionPool {
     return endpoint.seed || this.#memberIds.has(endpoint.address);
   }
 
-  /** Removes an address that no longer belongs to a member. Requests in flight on its connection may still finish. */
+  /**
+   * Removes an address that no longer belongs to a member. Requests in flight on its connection may still
+   * finish.
+   */
   #removeEndpoint(endpoint: EndpointState, now: Millis): void {
     const { phase } = endpoint;
     switch (phase.kind) {
@@ -307,8 +321,8 @@ export class ConnectionPool {
         this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'the node is no longer a member'), now);
         break;
       case 'open':
-        // This node is no longer a member. Stop using it only once the client is connected to another usable node.
-        // Until then, this node may still be able to forward requests to the cluster.
+        // This node is no longer a member. Stop using it only once the client is connected to another usable
+        // node. Until then, this node may still be able to forward requests to the cluster.
         phase.link.leaving ||= [...this.#endpoints.values()].some(
           (other) => other.isUsable && this.#isSeedOrMember(other),
         );
@@ -318,8 +332,8 @@ export class ConnectionPool {
 
   /**
    * Opens the connections whose reconnect delay is over, and closes those that are dead or no longer needed.
-   * `isInGrace` is true shortly after this process was paused. Connections do not time out during that period,
-   * because the nodes' responses may be waiting unread in the sockets.
+   * `isInGrace` is true shortly after this process was paused. Connections do not time out during that
+   * period, because the nodes' responses may be waiting unread in the sockets.
    */
   advance(now: Millis, isInGrace: boolean): void {
     this.#leaveIfStranded(now);
@@ -350,8 +364,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Gives up the only connection if its node has had no leader for a while, and was reached at another address than its
-   * own. That address may be a load balancer, which can lead the next connection to the other side of a partition.
+   * Gives up the only connection if its node has had no leader for a while, and was reached at another
+   * address than its own. That address may be a load balancer, which can lead the next connection to the
+   * other side of a partition.
    */
   #leaveIfStranded(now: Millis): void {
     const link = this.#links.length === 1 ? this.#links[0] : undefined;
@@ -384,9 +399,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in flight has a
-   * shorter ping interval, so sending a request can make a ping due. `seenRevision` is the highest revision that the
-   * client has seen, with which later pongs are compared.
+   * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in
+   * flight has a shorter ping interval, so sending a request can make a ping due. `seenRevision` is the
+   * highest revision that the client has seen, with which later pongs are compared.
    */
   sendDuePings(seenRevision: Revision, now: Millis): void {
     this.#revisions.add(seenRevision, now);
@@ -438,9 +453,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns an error if the cluster rejects this client for a permanent reason; otherwise null. That is so if every address
-   * rejects it, or most of the members that it has reached before. A node that is down, or the address of a former
-   * member, must not keep a call without a deadline waiting for ever.
+   * Returns an error if the cluster rejects this client for a permanent reason; otherwise null. That is so if
+   * every address rejects it, or most of the members that it has reached before. A node that is down, or the
+   * address of a former member, must not keep a call without a deadline waiting for ever.
    */
   rejection(): QuorateError | null {
     if (this.#links.length > 0) return null;

@@ -1,11 +1,12 @@
 /**
- * The request engine of the SDK: a state machine without I/O or a clock. Input methods report events to it, and `drain`
- * returns the resulting actions:
+ * The request engine of the SDK: a state machine without I/O or a clock. Input methods report events to it,
+ * and `drain` returns the resulting actions:
  *
  *   submit, watch, opened, received, lost …    what the caller and the sockets did
  *   drain(now)                                 sockets to open and close, frames to send, results, next wake-up
  *
- * Call any number of input methods and then `drain` once, so that requests from one event-loop turn share a frame.
+ * Call any number of input methods and then `drain` once, so that requests from one event-loop turn share a
+ * frame.
  */
 import type { Millis } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -71,8 +72,8 @@ export interface EngineStatus {
   /** The session of this client; `null` with `sessions: false`. */
   readonly session: SessionStatus | null;
   /**
-   * `WRONG_CLUSTER` while an address leads to a second cluster, unless the option `clusterId` is set. `HISTORY_FORKED`
-   * if the cluster has lost writes that this client has seen. Otherwise `null`.
+   * `WRONG_CLUSTER` while an address leads to a second cluster, unless the option `clusterId` is set.
+   * `HISTORY_FORKED` if the cluster has lost writes that this client has seen. Otherwise `null`.
    */
   readonly conflict: QuorateError | null;
 }
@@ -90,9 +91,9 @@ export class Engine {
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
-   * Until this time, requests in flight neither time out nor are resent to another node. It is set when the engine's
-   * timer fires late. A late timer means that this process was busy or paused, so responses may be waiting unread in the
-   * sockets.
+   * Until this time, requests in flight neither time out nor are resent to another node. It is set when the
+   * engine's timer fires late. A late timer means that this process was busy or paused, so responses may be
+   * waiting unread in the sockets.
    */
   #graceUntil: Millis = 0;
   /** When the first request since the last `drain` was submitted. */
@@ -139,8 +140,8 @@ export class Engine {
   }
 
   /**
-   * Returns false if the client's queue is so full that `submit` would reject a read or a put. The caller can then skip
-   * encoding the request.
+   * Returns false if the client's queue is so full that `submit` would reject a read or a put. The caller can
+   * then skip encoding the request.
    */
   admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
     return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now, timeoutKind);
@@ -174,7 +175,10 @@ export class Engine {
     this.#connections.capSeedWait(timeoutMs);
   }
 
-  /** Delays all writes that are submitted from now on. Pass the returned handle to `releaseWrites` to release them. */
+  /**
+   * Delays all writes that are submitted from now on. Pass the returned handle to `releaseWrites` to release
+   * them.
+   */
   holdWrites(): number {
     return this.#requests.waiting.holdWrites();
   }
@@ -198,8 +202,8 @@ export class Engine {
   }
 
   /**
-   * Records that part of a frame has arrived, which shows that the node is alive. Without this, the node would seem
-   * dead while a large frame arrives over a slow connection.
+   * Records that part of a frame has arrived, which shows that the node is alive. Without this, the node
+   * would seem dead while a large frame arrives over a slow connection.
    */
   onBytes(connection: ConnectionId, now: Millis): void {
     this.#connections.linkOf(connection)?.onBytes(now, true);
@@ -227,8 +231,8 @@ export class Engine {
   }
 
   /**
-   * If a request has been settled, takes the results ahead of `drain`, which must still follow. Otherwise returns null,
-   * and also if the client has failed: `drain` then has to close the sockets first.
+   * If a request has been settled, takes the results ahead of `drain`, which must still follow. Otherwise
+   * returns null, and also if the client has failed: `drain` then has to close the sockets first.
    */
   takeResults(): EngineResults | null {
     if (!this.#requests.hasSettled || this.failure !== null) return null;
@@ -288,8 +292,8 @@ export class Engine {
   }
 
   /**
-   * Whether a node that knows a leader responds. The result is `unknown` while the client makes its first connections,
-   * just after this process was paused, and after the application has closed the client.
+   * Whether a node that knows a leader responds. The result is `unknown` while the client makes its first
+   * connections, just after this process was paused, and after the application has closed the client.
    */
   service(now: Millis): 'available' | 'lost' | 'unknown' {
     if (this.#phase !== 'running') return this.failure === null ? 'unknown' : 'lost';
@@ -413,14 +417,14 @@ export class Engine {
   }
 
   /**
-   * Extends the timeouts if the timer fired so late that this process must have been paused. The nodes may have
-   * responded during the pause, and their messages have not been read yet.
+   * Extends the timeouts if the timer fired so late that this process must have been paused. The nodes may
+   * have responded during the pause, and their messages have not been read yet.
    */
   #handleProcessPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
     // If the timer fired late, responses may be waiting unread in the sockets, so suspend timeouts for
-    // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise nothing
-    // would ever time out in a process whose timers are always late.
+    // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise
+    // nothing would ever time out in a process whose timers are always late.
     if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil) {
       this.#graceUntil = now + LATE_TIMER_GRACE_MS;
     }
@@ -432,7 +436,8 @@ export class Engine {
 
   #expireRequestsAndWatches(now: Millis): void {
     const isInGrace = now < this.#graceUntil;
-    // If the client's own cluster has no leader and another cluster responds, it was probably replaced by that one.
+    // If the client's own cluster has no leader and another cluster responds, it was probably replaced by
+    // that one.
     const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
     this.#requests.expire(now, isInGrace, (request) => this.#queuedTimeoutError(request, now), cause);
     if (!isInGrace) {

@@ -1,4 +1,7 @@
-/** The options of the engine's parts. They stand apart, so that `quorate-client` needs no declarations of those parts. */
+/**
+ * The options of the engine's parts. They stand apart, so that `quorate-client` needs no declarations of
+ * those parts.
+ */
 import type { SessionOptions } from './sessions/session-manager.ts';
 
 export interface ConnectionPoolOptions {

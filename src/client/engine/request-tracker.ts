@@ -1,6 +1,6 @@
 /**
- * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A write without
- * a session is retried only if a node has responded that the write was not applied.
+ * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A
+ * write without a session is retried only if a node has responded that the write was not applied.
  */
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
@@ -144,13 +144,14 @@ export class RequestTracker {
   }
 
   /**
-   * Handles a node's response. Returns false if the response does not match its request; the caller must then close the
-   * connection. A response that proves a fork leaves its request open, and the caller must close the client.
+   * Handles a node's response. Returns false if the response does not match its request; the caller must then
+   * close the connection. A response that proves a fork leaves its request open, and the caller must close
+   * the client.
    */
   onResponse(link: NodeConnection, message: NodeResponse, now: Millis): boolean {
     const inFlight = this.#open.inFlight(link, message.id);
-    // Accept a late response to a read even if the read has since been resent to another node. If the response was slow
-    // because it is large, waiting for the other node would take just as long again.
+    // Accept a late response to a read even if the read has since been resent to another node. If the
+    // response was slow because it is large, waiting for the other node would take just as long again.
     const request = inFlight ?? (message.type === 'readResponse' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!matchesRequest(request, message)) return false;
@@ -193,8 +194,9 @@ export class RequestTracker {
     if (request === undefined) return;
     const error = withoutStackTrace(() => errorFromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
-    // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is pointless. Retry
-    // only if time is left, which happens when the node has capped a long timeout at its own maximum.
+    // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is
+    // pointless. Retry only if time is left, which happens when the node has capped a long timeout at its own
+    // maximum.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_DELAY_MS;
     const mayRetry = this.#retry && safe && error.retryable && !isOver;
     if (!error.retryable) this.waiting.answered(request, now);
@@ -202,13 +204,13 @@ export class RequestTracker {
     link.release(request);
     if (error.outcome === 'not-applied') this.#staleRetries.rejected(request);
     else this.#markOutcomeUnknown(request);
-    // If the write was certainly not applied, release its session sequence number; the retry gets a new one. A session
-    // has a limited window of numbers. Holding one during a long retry delay could block later writes, even the
-    // deletions that would free space on a full cluster.
+    // If the write was certainly not applied, release its session sequence number; the retry gets a new one.
+    // A session has a limited window of numbers. Holding one during a long retry delay could block later
+    // writes, even the deletions that would free space on a full cluster.
     if (!request.outcomeUnknown) releaseSequence(request);
     request.bestError = failures.moreInformativeError(request.bestError, error);
-    // Prefer another node for the retry. The exception is a write that the leader rejected with OVERLOADED, because
-    // another node would only forward the write to the leader.
+    // Prefer another node for the retry. The exception is a write that the leader rejected with OVERLOADED,
+    // because another node would only forward the write to the leader.
     request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
     const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;
@@ -217,8 +219,8 @@ export class RequestTracker {
   }
 
   /**
-   * Handles a lost connection. Its requests in flight are retried if retries are enabled. Writes without a session
-   * cannot be retried safely, so they fail with outcome `unknown`.
+   * Handles a lost connection. Its requests in flight are retried if retries are enabled. Writes without a
+   * session cannot be retried safely, so they fail with outcome `unknown`.
    */
   linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void {
     for (const request of this.#open.allInFlight(link)) {
@@ -235,7 +237,9 @@ export class RequestTracker {
     }
   }
 
-  /** Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads. */
+  /**
+   * Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads.
+   */
   #markOutcomeUnknown(request: PendingRequest): void {
     if (!isWrite(request)) return;
     request.outcomeUnknown = true;
@@ -244,15 +248,17 @@ export class RequestTracker {
   }
 
   /**
-   * Records that the state machine has rejected a write. The session stores that response for all attempts, so none is
-   * applied, and a retry needs a new sequence number.
+   * Records that the state machine has rejected a write. The session stores that response for all attempts,
+   * so none is applied, and a retry needs a new sequence number.
    */
   markNotApplied(link: NodeConnection, id: number): void {
     const request = this.#open.inFlight(link, id);
     if (request?.payload.kind === 'write') request.outcomeUnknown = false;
   }
 
-  /** Retries immediately the requests that were rejected with NO_QUORUM. Called when a new leader is known. */
+  /**
+   * Retries immediately the requests that were rejected with NO_QUORUM. Called when a new leader is known.
+   */
   leaderFound(now: Millis): void {
     this.waiting.endDelaysOf(now, (request) => {
       const matches = request.bestError?.code === 'NO_QUORUM';
@@ -261,7 +267,9 @@ export class RequestTracker {
     });
   }
 
-  /** Fails every request that is not in flight. Called when the cluster has rejected this client permanently. */
+  /**
+   * Fails every request that is not in flight. Called when the cluster has rejected this client permanently.
+   */
   failWaiting(error: QuorateError): void {
     this.#failWhere(({ phase }) => phase.at !== 'inFlight', error);
   }
@@ -271,10 +279,10 @@ export class RequestTracker {
   }
 
   /**
-   * Fails the requests whose deadline has passed. `isInGrace` is true shortly after this process was paused. Requests
-   * in flight do not time out during that period, because their responses may be waiting unread in a socket.
-   * `queuedError` builds the error for a request that times out while it is queued. `cause` returns a better
-   * explanation, if any.
+   * Fails the requests whose deadline has passed. `isInGrace` is true shortly after this process was paused.
+   * Requests in flight do not time out during that period, because their responses may be waiting unread in a
+   * socket. `queuedError` builds the error for a request that times out while it is queued. `cause` returns a
+   * better explanation, if any.
    */
   expire(
     now: Millis,
@@ -300,8 +308,8 @@ export class RequestTracker {
   }
 
   /**
-   * Resends requests to another node if their node is silent, is slow to respond, or has not heard of the newest leader.
-   * Only requests that are safe to repeat are resent.
+   * Resends requests to another node if their node is silent, is slow to respond, or has not heard of the
+   * newest leader. Only requests that are safe to repeat are resent.
    */
   resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     if (!this.#retry) return;

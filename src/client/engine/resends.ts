@@ -4,8 +4,8 @@ import type { NodeConnection } from './state/node-connection.ts';
 import type { PendingRequests } from './state/pending-requests.ts';
 
 /**
- * Schedules requests to be resent elsewhere if their node is silent or has not heard of the newest leader. `term` is
- * the highest term for which any node reports a leader.
+ * Schedules requests to be resent elsewhere if their node is silent or has not heard of the newest leader.
+ * `term` is the highest term for which any node reports a leader.
  */
 export function scheduleResends(
   links: Iterable<NodeConnection>,
@@ -20,9 +20,9 @@ export function scheduleResends(
 }
 
 /**
- * Schedules all requests on this connection to be resent elsewhere immediately. The node has not heard of the newest
- * leader, so it is probably partitioned. The retries are not charged to the retry budget, because their cause is a
- * change of leader and not overload.
+ * Schedules all requests on this connection to be resent elsewhere immediately. The node has not heard of the
+ * newest leader, so it is probably partitioned. The retries are not charged to the retry budget, because
+ * their cause is a change of leader and not overload.
  */
 function resendFromOutdatedNode(link: NodeConnection, open: PendingRequests, now: Millis): void {
   for (const request of open.allInFlight(link)) {
@@ -32,9 +32,9 @@ function resendFromOutdatedNode(link: NodeConnection, open: PendingRequests, now
 }
 
 /**
- * Schedules the requests in flight at an unresponsive node to be resent to another node. Only first attempts are
- * resent. If a second node also seems unresponsive, the likely cause is a large response that saturates the client's
- * own network, and a third attempt would not help.
+ * Schedules the requests in flight at an unresponsive node to be resent to another node. Only first attempts
+ * are resent. If a second node also seems unresponsive, the likely cause is a large response that saturates
+ * the client's own network, and a third attempt would not help.
  */
 function resendFromSuspectNode(link: NodeConnection, open: PendingRequests): void {
   for (const request of open.allInFlight(link)) {

@@ -1,4 +1,6 @@
-/** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is better. */
+/**
+ * Tracks all open watches. Each is served by one node, and moves if that node fails or another one is better.
+ */
 import type { Millis } from '../../base/clock.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -110,15 +112,15 @@ export class WatchTracker {
   }
 
   /**
-   * Handles an events or progress message from a node. Returns null if the message is valid. Otherwise returns a
-   * description of the protocol violation, and the caller must close the connection.
+   * Handles an events or progress message from a node. Returns null if the message is valid. Otherwise
+   * returns a description of the protocol violation, and the caller must close the connection.
    */
   onMessage(link: NodeConnection, message: WatchMessage, now: Millis): string | null {
     if (message.type === 'progress') {
       return this.#applyMessage(link, message.id, now, (watch) => watch.progress(message));
     }
-    // If more events of this revision will follow, these events must be buffered. Copy their bytes in that case,
-    // because `message.events` points into the received frame and would keep all of it in memory.
+    // If more events of this revision will follow, these events must be buffered. Copy their bytes in that
+    // case, because `message.events` points into the received frame and would keep all of it in memory.
     const encoded = message.more ? new Uint8Array(message.events) : message.events;
     const events = decodeWatchEvents(encoded, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!events.ok) return events.reason;
@@ -151,7 +153,10 @@ export class WatchTracker {
     return null;
   }
 
-  /** Handles a `failed` message for a watch. Returns false if no watch on this connection has the message's id. */
+  /**
+   * Handles a `failed` message for a watch. Returns false if no watch on this connection has the message's
+   * id.
+   */
   failed(link: NodeConnection, failed: FailedMessage, now: Millis): boolean {
     const watch = link.watches.get(failed.id);
     if (watch === undefined) return false;
@@ -164,7 +169,10 @@ export class WatchTracker {
     return true;
   }
 
-  /** Returns the error of a watch that keeps being rejected, once. Such a watch may have no deadline to fail by. */
+  /**
+   * Returns the error of a watch that keeps being rejected, once. Such a watch may have no deadline to fail
+   * by.
+   */
   takeWarning(): QuorateError | null {
     const warning = this.#warning;
     this.#warning = null;
@@ -177,7 +185,10 @@ export class WatchTracker {
     for (const watch of watches) this.#retryLater(watch, failure, now);
   }
 
-  /** Detaches the watch from a node that cannot serve it and schedules a retry. Cancels the watch if retries are off. */
+  /**
+   * Detaches the watch from a node that cannot serve it and schedules a retry. Cancels the watch if retries
+   * are off.
+   */
   #retryLater(watch: OpenWatch, error: QuorateError, now: Millis): void {
     const { attachment } = watch;
     if (!this.#retry) return this.#failWatch(watch, error);
@@ -195,7 +206,10 @@ export class WatchTracker {
     this.#waiting.add(watch);
   }
 
-  /** Moves watches away from nodes that are silent, shutting down, far or degraded, and attaches each waiting watch. */
+  /**
+   * Moves watches away from nodes that are silent, shutting down, far or degraded, and attaches each waiting
+   * watch.
+   */
   dispatch(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     this.#nextMoveAt = Infinity;
     for (const link of links) {
@@ -213,8 +227,9 @@ export class WatchTracker {
   }
 
   /**
-   * Moves watches away from a node that is suspect or shutting down. One late pong is not enough for most watches: an
-   * overloaded node sends late pongs to all its clients, and moving their watches would overload the other nodes too.
+   * Moves watches away from a node that is suspect or shutting down. One late pong is not enough for most
+   * watches: an overloaded node sends late pongs to all its clients, and moving their watches would overload
+   * the other nodes too.
    */
   #moveWatchesIfSilent(link: NodeConnection, now: Millis): void {
     for (const watch of link.watches.values()) {
@@ -225,9 +240,10 @@ export class WatchTracker {
   }
 
   /**
-   * Begins to move the watches of a node that has been far or degraded for `WATCH_MOVE_DELAY_MS` plus jitter. Each asks for
-   * its progress first: the last known revision of an idle watch may be compacted by now, and the next node would reject
-   * it. Watches stay if retries are off, because a rejection by the next node would end them.
+   * Begins to move the watches of a node that has been far or degraded for `WATCH_MOVE_DELAY_MS` plus jitter.
+   * Each asks for its progress first: the last known revision of an idle watch may be compacted by now, and
+   * the next node would reject it. Watches stay if retries are off, because a rejection by the next node
+   * would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
     if (!this.#retry || !hasCloserWatchConnection(link, routes, now) || !hasMovableWatch(link)) {
@@ -247,7 +263,10 @@ export class WatchTracker {
     }
   }
 
-  /** Moves the watches that prefer the leader. Called when a new leader is known, because the old one may be partitioned. */
+  /**
+   * Moves the watches that prefer the leader. Called when a new leader is known, because the old one may be
+   * partitioned.
+   */
   leaderFound(): void {
     for (const watch of this.#open.values()) if (watch.terms.prefersLeader === true) this.#requeue(watch);
   }
@@ -347,8 +366,8 @@ export class WatchTracker {
   }
 
   /**
-   * Returns when the next timeout, move or retry of a watch is due. Ignores retries that are already overdue. Those watches
-   * are waiting for a usable node, so a connection event will wake them and they need no timer.
+   * Returns when the next timeout, move or retry of a watch is due. Ignores retries that are already overdue.
+   * Those watches are waiting for a usable node, so a connection event will wake them and they need no timer.
    */
   wakeAt(now: Millis): Millis {
     let wakeAt = this.#open.size === 0 ? Infinity : Math.min(this.#nextCheck, this.#nextMoveAt);

@@ -1,9 +1,10 @@
 /**
  * Sends the writes of a `transact` call, and completes its jobs.
  *
- * A job is completed by deleting its payload, with the job as the fence. The claim stays until the worker reports the end
- * of the attempt or loses its lease. In both cases the cluster finds no payload, so it removes the remaining keys of the
- * job instead of retrying it. A commit with an unknown outcome therefore needs no bookkeeping in the client.
+ * A job is completed by deleting its payload, with the job as the fence. The claim stays until the worker
+ * reports the end of the attempt or loses its lease. In both cases the cluster finds no payload, so it
+ * removes the remaining keys of the job instead of retrying it. A commit with an unknown outcome therefore
+ * needs no bookkeeping in the client.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
@@ -16,7 +17,10 @@ import type { BufferedTxn } from './transact.ts';
 
 type DeleteStep = Extract<Operation, { type: 'delete' }>;
 
-/** Returns false if a comparison did not hold and nothing was written. `fenced` is the `fence` option of the call. */
+/**
+ * Returns false if a comparison did not hold and nothing was written. `fenced` is the `fence` option of the
+ * call.
+ */
 export async function commitTransaction(
   calls: RequestSender,
   { when, do: writes, jobs }: BufferedTxn,
@@ -45,7 +49,10 @@ function deletionOf({ key }: CompletionTarget): DeleteStep {
   return { type: 'delete', target: { start: key, end: null }, conditions: [], returnPrevious: false };
 }
 
-/** The claim outlasts the commit, so only the condition keeps a second transaction from completing the job again. */
+/**
+ * The claim outlasts the commit, so only the condition keeps a second transaction from completing the job
+ * again.
+ */
 function completionOf(job: CompletionTarget): DeleteStep {
   return { ...deletionOf(job), conditions: [{ type: 'present' }], fence: job.fence };
 }

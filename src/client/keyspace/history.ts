@@ -1,4 +1,7 @@
-/** Lists the versions of a key. A node names the revisions that changed the key, and the client reads the key at each. */
+/**
+ * Lists the versions of a key. A node names the revisions that changed the key, and the client reads the key
+ * at each.
+ */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -19,7 +22,8 @@ export interface HistoryOptions extends CallOptions {
   readonly limit?: number | undefined;
 
   /**
-   * Leaves out the versions after this revision. To continue a list, pass the revision of its last version minus 1.
+   * Leaves out the versions after this revision. To continue a list, pass the revision of its last version
+   * minus 1.
    *
    * @defaultValue the current revision
    */
@@ -52,8 +56,8 @@ export interface KeyHistory<Out = Uint8Array> {
   /** Whether `limit` has excluded older versions. */
   readonly more: boolean;
   /**
-   * Changes before this revision were compacted, except for the version that was current at that revision. 0 if the
-   * store was never compacted.
+   * Changes before this revision were compacted, except for the version that was current at that revision. 0
+   * if the store was never compacted.
    */
   readonly compactRevision: number;
 }

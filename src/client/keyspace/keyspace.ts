@@ -116,14 +116,16 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Creates a key or replaces its value. A put clears the key's TTL and lease, unless the options set or keep them.
+   * Creates a key or replaces its value. A put clears the key's TTL and lease, unless the options set or keep
+   * them.
    *
-   * A client's writes to the same key take effect in call order, even if they are not awaited. To preserve that order,
-   * the SDK does not retry a rejected write once a later write to the key may have been applied. The rejected write
-   * then fails with outcome `not-applied`.
+   * A client's writes to the same key take effect in call order, even if they are not awaited. To preserve
+   * that order, the SDK does not retry a rejected write once a later write to the key may have been applied.
+   * The rejected write then fails with outcome `not-applied`.
    *
    * @param key - The key, relative to the namespace.
-   * @param value - Text or bytes, or a value that the codec accepts. To write objects, use `db.withCodec(json())`.
+   * @param value - Text or bytes, or a value that the codec accepts. To write objects, use
+   *   `db.withCodec(json())`.
    * @param options - Conditions, a TTL or lease, and a fencing token.
    * @throws
    * - `CONFLICT` if a condition such as `ifRevision` does not hold.
@@ -150,8 +152,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Sets a new TTL on a key without sending its value. The TTL replaces the key's previous TTL or lease. Like a put,
-   * the call creates a revision and is reported to watches.
+   * Sets a new TTL on a key without sending its value. The TTL replaces the key's previous TTL or lease. Like
+   * a put, the call creates a revision and is reported to watches.
    *
    * @param key - The key, relative to the namespace.
    * @param options - The new TTL, and optionally a fencing token.
@@ -224,9 +226,11 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    *
    * @param keys - The keys, relative to the namespace.
    * @param options - The consistency level and the revision to read.
-   * @returns One element per key, in the order of `keys`. The element is `undefined` if the key does not exist.
+   * @returns One element per key, in the order of `keys`. The element is `undefined` if the key does not
+   *   exist.
    * @throws
-   * - `REQUEST_TOO_LARGE` if there are more keys than the node setting `maxPageRecords` allows (1,000 by default).
+   * - `REQUEST_TOO_LARGE` if there are more keys than the node setting `maxPageRecords` allows (1,000 by
+   *   default).
    * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
@@ -241,7 +245,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Returns the versions of a key, newest first. Compaction removes old versions, but never the current value.
+   * Returns the versions of a key, newest first. Compaction removes old versions, but never the current
+   * value.
    *
    * @param key - The key, relative to the namespace.
    * @param options - The maximum number of versions, and the revision to start from.
@@ -253,8 +258,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Restores an earlier value of a key by writing it as a new version. If the key did not exist at that revision, it is
-   * deleted. The key keeps its current lease or TTL.
+   * Restores an earlier value of a key by writing it as a new version. If the key did not exist at that
+   * revision, it is deleted. The key keeps its current lease or TTL.
    *
    * @param key - The key, relative to the namespace.
    * @param revision - The revision whose value to restore; at least 1.
@@ -276,8 +281,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a key, or atomically deletes all keys in a range. Deleting a key that does not exist is not an error. A
-   * range excludes the keys of locks and queues by default; see {@link Range}.
+   * Deletes a key, or atomically deletes all keys in a range. Deleting a key that does not exist is not an
+   * error. A range excludes the keys of locks and queues by default; see {@link Range}.
    *
    * @param target - A single key, or a range.
    * @param options - Conditions (only for a single key) and a fencing token.
@@ -307,12 +312,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Atomically adds to a signed 64-bit counter. A missing key counts as 0. The counter is stored as decimal text,
-   * regardless of the codec. `ttlMs` applies only if the call creates the key, so one call implements a fixed-window
-   * rate limit.
+   * Atomically adds to a signed 64-bit counter. A missing key counts as 0. The counter is stored as decimal
+   * text, regardless of the codec. `ttlMs` applies only if the call creates the key, so one call implements a
+   * fixed-window rate limit.
    *
    * @param key - The key, relative to the namespace.
-   * @param by - The amount to add: a safe integer or a 64-bit bigint, which may be negative. The default is 1.
+   * @param by - The amount to add: a safe integer or a 64-bit bigint, which may be negative. The default
+   *   is 1.
    * @param options - The TTL of a new counter, and a fencing token.
    * @throws
    * - `NOT_A_COUNTER` if the stored value is not a decimal 64-bit integer.
@@ -342,8 +348,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Iterates over the entries of a range in key order. The SDK fetches pages during the loop, all at the same revision,
-   * so the scan sees a consistent snapshot. Errors are thrown by the loop.
+   * Iterates over the entries of a range in key order. The SDK fetches pages during the loop, all at the same
+   * revision, so the scan sees a consistent snapshot. Errors are thrown by the loop.
    *
    * @param range - A prefix, or a start and an end key.
    * @param options - The cursor, limit, order, filters and consistency level.
@@ -388,12 +394,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Watches a key or a range for changes. The watch starts immediately, and yields one batch per revision. If its node
-   * fails, it continues on another node without gaps or duplicates. Errors are thrown by the loop.
+   * Watches a key or a range for changes. The watch starts immediately, and yields one batch per revision. If
+   * its node fails, it continues on another node without gaps or duplicates. Errors are thrown by the loop.
    *
    * @param target - A single key, or a range.
    * @param options - The start revision, and which events to report.
-   * @throws `COMPACTED` if the next revision was compacted. Start a new watch with `from: 'snapshot'` in that case.
+   * @throws `COMPACTED` if the next revision was compacted. Start a new watch with `from: 'snapshot'` in that
+   *   case.
    * @example
    * ```ts
    * for await (const { events } of db.watch({ prefix: 'config/' })) {
@@ -415,8 +422,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` returns synchronously, and
-   * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete.
+   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` returns
+   * synchronously, and `cache.ageMs` says how stale the copy may be. Resolves when the initial load is
+   * complete.
    *
    * @param range - A prefix, or a start and an end key.
    * @param options - The timeout of the initial load, the signal that closes the cache, and an error handler.
@@ -437,7 +445,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws
    * - `CONFLICT` if a step's own condition, such as `ifAbsent`, does not hold.
    * - `DUPLICATE_KEY` if the transaction writes a key more than once.
-   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much data.
+   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much
+   *   data.
    * - The errors of the individual steps, such as `FENCED`.
    */
   txn<const Do extends readonly TxnStep<In>[]>(
@@ -445,8 +454,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options?: CallOptions,
   ): Promise<TxnSuccess<Do, Out>>;
   /**
-   * Evaluates the comparisons in `when`. If all of them hold, it executes the steps in `do`, and otherwise those in
-   * `otherwise`. The transaction is atomic and creates at most one revision. A read-only transaction is sent as a read.
+   * Evaluates the comparisons in `when`. If all of them hold, it executes the steps in `do`, and otherwise
+   * those in `otherwise`. The transaction is atomic and creates at most one revision. A read-only transaction
+   * is sent as a read.
    *
    * @param txn - The comparisons and both branches; see {@link Txn}.
    * @param options - The timeout and abort signal.
@@ -454,7 +464,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws
    * - `CONFLICT` if a step's own condition, such as `ifAbsent`, does not hold.
    * - `DUPLICATE_KEY` if the transaction writes a key more than once.
-   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much data.
+   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much
+   *   data.
    * - The errors of the individual steps, such as `FENCED`.
    * @example
    * ```ts
@@ -481,12 +492,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Runs a function as an optimistic transaction. Its writes are committed atomically if no key or range that it read
-   * has changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
-   * written.
+   * Runs a function as an optimistic transaction. Its writes are committed atomically if no key or range that
+   * it read has changed. Otherwise the function runs again, so it should have no other side effects. If it
+   * throws, nothing is written.
    *
-   * In Node.js, a call inside the function that bypasses `tx` rejects with `INVALID_ARGUMENT` if it reads or writes keys
-   * or changes jobs through the same client. This includes a nested `transact`. See {@link outsideTransaction}.
+   * In Node.js, a call inside the function that bypasses `tx` rejects with `INVALID_ARGUMENT` if it reads or
+   * writes keys or changes jobs through the same client. This includes a nested `transact`. See
+   * {@link outsideTransaction}.
    *
    * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second.
    *
@@ -495,8 +507,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @returns The result of the run of `body` that committed.
    * @throws
    * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
-   * - `TOO_MANY_OPERATIONS` if the reads, or the writes, pushes and completions, exceed `maxTxnOps` (128 by default).
-   *   A range counts as two reads, however many keys it has.
+   * - `TOO_MANY_OPERATIONS` if the reads, or the writes, pushes and completions, exceed `maxTxnOps` (128 by
+   *   default). A range counts as two reads, however many keys it has.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    * - `FENCED` if this worker no longer holds a job that was passed to `tx.complete`.
    * - Any error that `body` throws.
@@ -511,8 +523,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Runs a function whose calls may bypass an enclosing `transact`. These calls are not part of the transaction: its
-   * commit does not check their reads, and their writes take effect on every run, even if the transaction fails.
+   * Runs a function whose calls may bypass an enclosing `transact`. These calls are not part of the
+   * transaction: its commit does not check their reads, and their writes take effect on every run, even if
+   * the transaction fails.
    *
    * Without an enclosing `transact`, and in browsers, this method only calls the function.
    *
@@ -540,7 +553,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();
-    // The default timeout detects a cluster that does not respond, so it starts again while earlier calls commit.
+    // The default timeout detects a cluster that does not respond, so it starts again while earlier calls
+    // commit.
     const turn = new TransactionTurn(this.#calls, () => {
       if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
     });
@@ -571,7 +585,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       },
     });
     if (releases.length > 0) {
-      // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an error.
+      // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an
+      // error.
       const waitForReleases = async (): Promise<void> =>
         await this.#calls.waitAtMost(Promise.all(releases), limits());
       await Promise.allSettled([waitForReleases()]);

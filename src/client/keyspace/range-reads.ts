@@ -1,6 +1,7 @@
 /**
- * The range reads of one run of a `transact` function, and the comparisons that validate them at the commit. As with
- * FoundationDB's read conflict ranges, a scan depends only on the part of its range that it has passed.
+ * The range reads of one run of a `transact` function, and the comparisons that validate them at the commit.
+ * As with FoundationDB's read conflict ranges, a scan depends only on the part of its range that it has
+ * passed.
  *
  * Two comparisons show that a range is unchanged since the snapshot revision:
  *
@@ -58,8 +59,9 @@ export class RangeReads {
   }
 
   /**
-   * Yields the stored records of a range in order, merged with `buffered`, the transaction's own writes in that range. A
-   * buffered write replaces the record with its key. The conflict range grows with each item, so the caller may stop early.
+   * Yields the stored records of a range in order, merged with `buffered`, the transaction's own writes in
+   * that range. A buffered write replaces the record with its key. The conflict range grows with each item,
+   * so the caller may stop early.
    */
   async *scan<Write extends { readonly key: Bytes }>(
     range: KeyRange,
@@ -113,7 +115,9 @@ export class RangeReads {
     return false;
   }
 
-  /** Returns at most two comparisons per distinct range. They hold if no range has changed since `revision`. */
+  /**
+   * Returns at most two comparisons per distinct range. They hold if no range has changed since `revision`.
+   */
   toComparisons(revision: number): readonly Compare[] {
     const distinct = new Map(Array.from(this.#conflictRanges, (read) => [nameOf(read.range), read]));
     return [...distinct.values()].flatMap(({ range: target, storedCount }): Compare[] => {

@@ -9,7 +9,8 @@ import type { HistoryOptions, KeyHistory } from './history.ts';
 /** Options of `revert`. */
 export interface RevertOptions extends CallOptions, FenceOptions {
   /**
-   * The `modRevision` that the key must still have; 0 if it must still be absent. Passing `undefined` is an error.
+   * The `modRevision` that the key must still have; 0 if it must still be absent. Passing `undefined` is an
+   * error.
    *
    * @defaultValue the key must not change during the call
    */
@@ -68,7 +69,8 @@ async function readAt(
     return await keys.get(key, { ...limits(), atRevision });
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
-    // The version that the key had at the compaction is still known, and `history` lists it with its old revision.
+    // The version that the key had at the compaction is still known, and `history` lists it with its old
+    // revision.
     const { compactRevision } = await keys.history(key, { ...limits(), limit: 1 });
     const oldest = await keys.get(key, { ...limits(), atRevision: compactRevision });
     if (oldest === undefined || oldest.modRevision > atRevision) throw error;

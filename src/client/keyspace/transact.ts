@@ -2,9 +2,10 @@
  * Runs a function as an optimistic transaction, without locks:
  *
  * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
- * 2. The writes are sent as one transaction, on the condition that no key or range (range-reads.ts) that was read has changed.
- * 3. If one has changed, the function runs again, until the attempts or the time are used up. It first waits for the
- *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
+ * 2. The writes are sent as one transaction, on the condition that no key or range (range-reads.ts) that was
+ *    read has changed.
+ * 3. If one has changed, the function runs again, until the attempts or the time are used up. It first waits
+ *    for the conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
@@ -51,7 +52,8 @@ import { RangeReads } from './range-reads.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 
 /**
- * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.
+ * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that
+ * was read.
  */
 type ReadAtRevision = (
   keys: readonly Uint8Array[],
@@ -80,9 +82,9 @@ export interface BufferedTxn {
 }
 
 /**
- * Base of the backoff after a conflict, in milliseconds. The delay is random, up to this value times the number of
- * attempts so far. With exponential backoff, a transaction that has lost several times would retry so rarely that new
- * transactions would starve it.
+ * Base of the backoff after a conflict, in milliseconds. The delay is random, up to this value times the
+ * number of attempts so far. With exponential backoff, a transaction that has lost several times would retry
+ * so rarely that new transactions would starve it.
  */
 const BACKOFF_BASE_MS = 25;
 
@@ -101,7 +103,8 @@ export async function transact<In, Out, Result>(
       if (run !== null) {
         const { result, txn, keys } = run;
         if (txn === null) return result;
-        // A commit now would make the call that has the turn conflict. A call that has read nothing needs no second run.
+        // A commit now would make the call that has the turn conflict. A call that has read nothing needs no
+        // second run.
         const yields = !isLast && keys.reads.size + keys.ranges.length > 0 && turn.mustWait(keys);
         if (!yields && (await commit(txn))) {
           turn.reportCommit();
@@ -157,9 +160,9 @@ type BufferedWrite =
   | { readonly type: 'increment'; readonly by: bigint; readonly ttlMs: number | undefined };
 
 /**
- * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
- * and all writes take effect atomically. The commit checks every key and range that was read, including absent keys
- * and empty ranges.
+ * The argument of the function passed to `transact`, usable only while that function runs. All reads see one
+ * revision, and all writes take effect atomically. The commit checks every key and range that was read,
+ * including absent keys and empty ranges.
  *
  * @typeParam In - The type of the values that writes accept.
  * @typeParam Out - The type of the values that reads return.
@@ -186,7 +189,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Adds a job to a queue when the transaction commits. If you need the job ID, use a `push` step in `db.txn` instead.
+   * Adds a job to a queue when the transaction commits. If you need the job ID, use a `push` step in `db.txn`
+   * instead.
    *
    * @param queue - A queue of the same client.
    * @param value - The payload, which is encoded with the codec of the queue.
@@ -201,12 +205,13 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Completes a job when the transaction commits, so that its writes take effect exactly once. The job fences the whole
-   * commit: if this worker no longer holds it, or its attempt has finished, nothing is written and `transact` rejects
-   * with `FENCED` without running the function again.
+   * Completes a job when the transaction commits, so that its writes take effect exactly once. The job fences
+   * the whole commit: if this worker no longer holds it, or its attempt has finished, nothing is written and
+   * `transact` rejects with `FENCED` without running the function again.
    *
-   * After the commit, `job.done` is not needed. If the commit fails, the worker still holds the job. If its outcome is
-   * unknown, you can safely fail the attempt or repeat the transaction, because only one commit can complete a job.
+   * After the commit, `job.done` is not needed. If the commit fails, the worker still holds the job. If its
+   * outcome is unknown, you can safely fail the attempt or repeat the transaction, because only one commit
+   * can complete a job.
    *
    * @param job - A job from `queue.work` or `queue.take`, in any namespace of the same client.
    * @throws `INVALID_ARGUMENT` if `job` is not such a job.
@@ -256,11 +261,12 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Iterates over the entries of a range in the transaction's snapshot. The loop sees the puts and deletes that the
-   * transaction made before the loop started. Errors are thrown by the loop.
+   * Iterates over the entries of a range in the transaction's snapshot. The loop sees the puts and deletes
+   * that the transaction made before the loop started. Errors are thrown by the loop.
    *
-   * The commit conflicts if another write inserts, changes or deletes a key in the part of the range that the loop has
-   * passed, or if such a key expires. That is the whole range, unless `limit` or a `break` ended the loop.
+   * The commit conflicts if another write inserts, changes or deletes a key in the part of the range that the
+   * loop has passed, or if such a key expires. That is the whole range, unless `limit` or a `break` ended the
+   * loop.
    *
    * @param range - A prefix, or a start and an end key.
    * @param options - The cursor, limit and order.
@@ -295,8 +301,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Returns the number of keys in a range of the transaction's snapshot, after the transaction's own writes. The commit
-   * conflicts if another write inserts, changes or deletes any key in the range, or if such a key expires.
+   * Returns the number of keys in a range of the transaction's snapshot, after the transaction's own writes.
+   * The commit conflicts if another write inserts, changes or deletes any key in the range, or if such a key
+   * expires.
    *
    * @param range - A prefix, or a start and an end key.
    * @example
@@ -349,7 +356,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Adds to a counter when the transaction commits. It does not read the key, so concurrent increments do not conflict.
+   * Adds to a counter when the transaction commits. It does not read the key, so concurrent increments do not
+   * conflict.
    *
    * @param key - The key, relative to the namespace.
    * @param by - The amount to add: a safe integer or a 64-bit bigint. The default is 1.
@@ -471,8 +479,8 @@ class Attempt {
       try {
         return await first;
       } catch (error) {
-        // The first read failed, so let the next read determine the snapshot revision. The next read may succeed, for
-        // example because it asks for fewer keys.
+        // The first read failed, so let the next read determine the snapshot revision. The next read may
+        // succeed, for example because it asks for fewer keys.
         this.#firstRead = null;
         throw error;
       }
@@ -491,8 +499,8 @@ class Attempt {
   }
 
   /**
-   * Whether a read failed because the transaction's snapshot revision was compacted. `transact` then runs the function
-   * again.
+   * Whether a read failed because the transaction's snapshot revision was compacted. `transact` then runs the
+   * function again.
    */
   get isCompacted(): boolean {
     return this.#isCompacted;
@@ -507,8 +515,8 @@ class Attempt {
   }
 
   /**
-   * Finishes the transaction and returns the comparisons and writes to commit. Returns null for a read-only transaction,
-   * which needs no commit because all its reads saw the same revision.
+   * Finishes the transaction and returns the comparisons and writes to commit. Returns null for a read-only
+   * transaction, which needs no commit because all its reads saw the same revision.
    */
   end(): BufferedTxn | null {
     this.#isOver = true;
@@ -535,7 +543,10 @@ class Attempt {
   }
 }
 
-/** Only the last write of a key is sent, so a put that keeps a lease or a time must take it from the write before. */
+/**
+ * Only the last write of a key is sent, so a put that keeps a lease or a time must take it from the write
+ * before.
+ */
 function lifetimeAfter(
   earlier: BufferedWrite | undefined,
   options: LeaseOptions & TtlOptions,

@@ -1,10 +1,11 @@
 /**
- * Lets the `transact` calls of one client take turns once they have conflicted. Without turns, n calls on one key need up
- * to n attempts each. Turns only save attempts: the comparisons of each commit keep the transactions correct.
+ * Lets the `transact` calls of one client take turns once they have conflicted. Without turns, n calls on one
+ * key need up to n attempts each. Turns only save attempts: the comparisons of each commit keep the
+ * transactions correct.
  *
- * A call waits only for a call whose keys overlap: one of them writes a key that the other reads. The function of the
- * call that has the turn may itself await a nested call, in a browser or through `outsideTransaction`, and the client
- * cannot see that. So whom it blocks changes:
+ * A call waits only for a call whose keys overlap: one of them writes a key that the other reads. The
+ * function of the call that has the turn may itself await a nested call, in a browser or through
+ * `outsideTransaction`, and the client cannot see that. So whom it blocks changes:
  *
  *   the function has run for     blocks                             reason
  *   a few milliseconds           all calls                          new calls must not starve this one
@@ -25,7 +26,10 @@ export interface ReadWriteSet {
   readonly writes: ReadonlySet<string>;
 }
 
-/** How long a function blocks all calls, times the number of its attempt. A nested call is delayed by this much. */
+/**
+ * How long a function blocks all calls, times the number of its attempt. A nested call is delayed by this
+ * much.
+ */
 const EXCLUSIVE_MS = 10;
 const MAX_RUN_MS = 1_000;
 /** About as many requests as the client sends at a time. */
@@ -69,7 +73,10 @@ export class TransactionTurn {
   #blocksBefore = Infinity;
   #blocked: TransactionTurn[] = [];
 
-  /** `onProgress` is called when a call that has waited longer commits while this one waits for it, and after a delayed start. */
+  /**
+   * `onProgress` is called when a call that has waited longer commits while this one waits for it, and after
+   * a delayed start.
+   */
   constructor(calls: RequestSender, onProgress: () => void) {
     this.#calls = calls;
     this.#onProgress = onProgress;
@@ -87,9 +94,10 @@ export class TransactionTurn {
   }
 
   /**
-   * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer between them.
-   * Starting 100,000 functions concurrently would block the process for seconds, while its leases run out.
-   * A call with a given timeout or a signal starts immediately, because this wait would notice neither.
+   * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer
+   * between them. Starting 100,000 functions concurrently would block the process for seconds, while its
+   * leases run out. A call with a given timeout or a signal starts immediately, because this wait would
+   * notice neither.
    */
   delayOfStart(limits: TimeoutAndSignal): Promise<void> | null {
     if (!(IS_DEFAULT_TIMEOUT in limits) || limits.signal !== undefined) return null;

@@ -1,4 +1,7 @@
-/** Converts a transaction to its wire form. Unknown fields are rejected, so that a misspelled condition is not ignored. */
+/**
+ * Converts a transaction to its wire form. Unknown fields are rejected, so that a misspelled condition is not
+ * ignored.
+ */
 
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type {
@@ -66,7 +69,9 @@ const STEP_FIELDS: Readonly<Record<string, readonly string[]>> = {
 
 export type AnyTxn<In> = Txn<readonly TxnStep<In>[], readonly TxnStep<In>[], In>;
 
-/** The parts of a transaction can have different codecs. `StrictTxn` has checked the types of their values. */
+/**
+ * The parts of a transaction can have different codecs. `StrictTxn` has checked the types of their values.
+ */
 type AnyView = KeyspaceView<unknown, unknown>;
 
 export function toTxn(txn: AnyTxn<unknown>, view: AnyView): TxnOperation {
@@ -107,7 +112,8 @@ function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
     throw invalidArgumentError(`a comparison requires one of ${OPERANDS.join(', ')}`);
   }
-  // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the bytes.
+  // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the
+  // bytes.
   if ('value' in compare) return { type: 'value', value: new Uint8Array(view.value(compare.value)) };
   if ('version' in compare) return { type: 'version', number: checkInteger('version', compare.version, 0) };
   if ('createRevision' in compare) {

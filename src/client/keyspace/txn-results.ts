@@ -18,8 +18,8 @@ type UntypedSteps = readonly AnyStep[];
 type UntypedTxn = Txn<UntypedSteps, UntypedSteps, unknown>;
 
 /**
- * Copies a transaction's steps for decoding the response later, because the application may modify the original steps while
- * the request is in flight.
+ * Copies a transaction's steps for decoding the response later, because the application may modify the
+ * original steps while the request is in flight.
  */
 export function copySteps(txn: UntypedTxn): UntypedTxn {
   return { do: txn.do.map(copyStep), otherwise: (txn.otherwise ?? []).map(copyStep) };

@@ -1,4 +1,6 @@
-/** The types of transactions and their results. The type of each result is derived from the type of its step. */
+/**
+ * The types of transactions and their results. The type of each result is derived from the type of its step.
+ */
 import type { Entry } from '../arguments/entry.ts';
 import type { JobOptions, Pushable } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -46,9 +48,9 @@ export interface Txn<
 }
 
 /**
- * Compares the `value`, `version`, `createRevision`, `modRevision` or `lease` of a key, or of every key in a range. For
- * an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A comparison of an absent
- * key's `value` is always false.
+ * Compares the `value`, `version`, `createRevision`, `modRevision` or `lease` of a key, or of every key in a
+ * range. For an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A
+ * comparison of an absent key's `value` is always false.
  *
  * Unlike a step, a comparison of a range includes the keys of locks and queues.
  */
@@ -139,8 +141,8 @@ export type KeyStep<In> =
 type AnySteps = readonly TxnStep<unknown>[];
 
 /**
- * Writes a key in a transaction. Its result is a {@link PutResult}. If one of its conditions does not hold, the whole
- * transaction rejects with `CONFLICT`. To branch instead of failing, use `when`.
+ * Writes a key in a transaction. Its result is a {@link PutResult}. If one of its conditions does not hold,
+ * the whole transaction rejects with `CONFLICT`. To branch instead of failing, use `when`.
  */
 export interface PutStep<In = Value>
   extends KeyConditions,
@@ -260,8 +262,9 @@ export interface NestedStep<In = Value> {
 }
 
 /**
- * A transaction type in which an unknown field in a step is a compile error. TypeScript skips its check for excess
- * properties when it infers a generic type. Without this type, a misspelled `ifRevision` would fail only at run time.
+ * A transaction type in which an unknown field in a step is a compile error. TypeScript skips its check for
+ * excess properties when it infers a generic type. Without this type, a misspelled `ifRevision` would fail
+ * only at run time.
  */
 export type StrictTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
   readonly do: StrictSteps<Do>;
@@ -274,7 +277,10 @@ type StrictStep<Step> = Step extends unknown
   ? { readonly [Field in Exclude<keyof Step, StepFields<keyof Step> | 'in'>]: never } & StrictValue<Step>
   : never;
 
-/** Requires the value that the step's own queue or namespace accepts. Steps of the general type are not checked. */
+/**
+ * Requires the value that the step's own queue or namespace accepts. Steps of the general type are not
+ * checked.
+ */
 type StrictValue<Step> = Step extends { readonly push: Pushable<infer In> }
   ? WithValue<Step, In>
   : Step extends { readonly put: Key; readonly in: HasKeyspaceView<infer In, unknown> }
@@ -309,7 +315,8 @@ export type TxnResult<
     };
 
 /**
- * The result of a transaction that executed its `do` steps. A transaction without comparisons always has this result.
+ * The result of a transaction that executed its `do` steps. A transaction without comparisons always has this
+ * result.
  */
 export interface TxnSuccess<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
   /** All comparisons held. */

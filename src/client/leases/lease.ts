@@ -39,11 +39,12 @@ const RETRIES_PER_TTL = 10;
 const OVERDUE_RENEWAL_DELAY_MS = 250;
 
 /**
- * A lease that the SDK renews three times per TTL, returned by `db.lease`. Pass it as the `lease` option of a put.
+ * A lease that the SDK renews three times per TTL, returned by `db.lease`. Pass it as the `lease` option of a
+ * put.
  *
- * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time has
- * passed on the local monotonic clock or wall clock, the `lost` signal aborts. The SDK does not grant a lost lease
- * again.
+ * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time
+ * has passed on the local monotonic clock or wall clock, the `lost` signal aborts. The SDK does not grant a
+ * lost lease again.
  */
 export class Lease implements AsyncDisposable {
   /** The lease ID. */
@@ -65,8 +66,9 @@ export class Lease implements AsyncDisposable {
   /** Reports the loss of the lease, unless `lost` has been read since this was set. @internal */
   onUnobservedLoss: ((reason: QuorateError) => void) | undefined;
   /**
-   * If set, this is called when the TTL has passed without a renewal. `lost` then does not abort, and renewals continue:
-   * the lease may still exist, because cluster time pauses during an outage. Never set it for a lock.
+   * If set, this is called when the TTL has passed without a renewal. `lost` then does not abort, and
+   * renewals continue: the lease may still exist, because cluster time pauses during an outage. Never set it
+   * for a lock.
    *
    * @internal
    */
@@ -90,7 +92,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or revoked.
+   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or
+   * revoked.
    */
   get remainingMs(): number {
     const [monotonicMs, wallMs] = this.#context.now();
@@ -100,8 +103,8 @@ export class Lease implements AsyncDisposable {
 
   /**
    * A signal that aborts when the lease may have expired or been revoked by another client. Its reason is a
-   * `QuorateError`. Calling `revoke` on this handle does not abort it. If the application never reads this property,
-   * the SDK reports a loss as a warning.
+   * `QuorateError`. Calling `revoke` on this handle does not abort it. If the application never reads this
+   * property, the SDK reports a loss as a warning.
    */
   get lost(): AbortSignal {
     this.onUnobservedLoss = undefined;
@@ -111,8 +114,8 @@ export class Lease implements AsyncDisposable {
 
   /** Returns whether the lease is lost, without counting as a read of `lost`. @internal */
   checkLost(): boolean {
-    // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
-    // signal before the overdue timer fires.
+    // Check for expiry now instead of relying on the timer. After a pause of the process, the application may
+    // read this signal before the overdue timer fires.
     if (this.remainingMs === 0 && !this.#ended && this.#overdue === null) {
       const reason = notRenewedError(this.id, this.#failure);
       if (this.onOverdue === undefined) {
@@ -153,14 +156,17 @@ export class Lease implements AsyncDisposable {
     return await this.#context.revoke(this.id, options);
   }
 
-  /** Revokes the lease at the end of an `await using` block. If that fails, the lease expires after its TTL. */
+  /**
+   * Revokes the lease at the end of an `await using` block. If that fails, the lease expires after its TTL.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#ended) await this.end();
   }
 
   /**
-   * Revokes the lease, and continues in the background if the cluster is unavailable. This also works for a lease that
-   * the client considers lost, which may still exist in the cluster. If `reason` is given, the `lost` signal aborts with it.
+   * Revokes the lease, and continues in the background if the cluster is unavailable. This also works for a
+   * lease that the client considers lost, which may still exist in the cluster. If `reason` is given, the
+   * `lost` signal aborts with it.
    *
    * @internal
    */
@@ -192,8 +198,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * The time until the next renewal is due. The interval starts when the previous grant or renewal request was sent, so
-   * that a slow response does not postpone the renewal.
+   * The time until the next renewal is due. The interval starts when the previous grant or renewal request
+   * was sent, so that a slow response does not postpone the renewal.
    */
   get #untilRenewalMs(): number {
     return this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL;

@@ -40,7 +40,10 @@ export interface LeaseState {
   readonly principal: string;
   /** The TTL in milliseconds. */
   readonly ttlMs: number;
-  /** The time until the lease expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives first. */
+  /**
+   * The time until the lease expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives
+   * first.
+   */
   readonly remainingMs: number;
   /** Number of keys that are attached to the lease. */
   readonly keyCount: number;
@@ -77,13 +80,13 @@ export class Leases {
   #cancelCheck: (() => void) | undefined;
   #checkIntervalMs = CHECK_INTERVAL_MS;
   /**
-   * Set when the client starts to close, and resolves when its leases are revoked. While set, `grantRenewed` throws
-   * CLOSED.
+   * Set when the client starts to close, and resolves when its leases are revoked. While set, `grantRenewed`
+   * throws CLOSED.
    */
   #ended: Promise<void> | null = null;
   /**
-   * The lease grants and revocations in progress. A closing client waits for them, so that it can also revoke a lease
-   * that is granted at the last moment.
+   * The lease grants and revocations in progress. A closing client waits for them, so that it can also revoke
+   * a lease that is granted at the last moment.
    */
   readonly #pending = new Set<Promise<unknown>>();
 
@@ -137,8 +140,8 @@ export class Leases {
   async #grantOnce(options: GrantOptions): Promise<Lease> {
     const sentAt = this.#calls.driver.instant();
     const { id, ttlMs } = await this.grant(options).catch((error: unknown) => {
-      // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
-      // fails too, the lease expires by itself.
+      // The grant may have been applied despite the error, so revoke the lease in the background. If the
+      // revocation fails too, the lease expires by itself.
       void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
@@ -203,14 +206,14 @@ export class Leases {
   }
 
   /**
-   * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals abort, and
-   * their keys are deleted immediately if the cluster is reachable.
+   * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals
+   * abort, and their keys are deleted immediately if the cluster is reachable.
    *
    * @internal
    */
   async revokeAll(): Promise<void> {
-    // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost` signals,
-    // and a listener may react by asking for a new lease, which must be rejected.
+    // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost`
+    // signals, and a listener may react by asking for a new lease, which must be rejected.
     this.#ended ??= Promise.resolve().then(() => this.#revokeAll());
     await this.#ended;
   }
@@ -223,7 +226,10 @@ export class Leases {
     );
   }
 
-  /** Waits until no grant or revocation is in progress. It loops because a failed grant starts a new revocation. */
+  /**
+   * Waits until no grant or revocation is in progress. It loops because a failed grant starts a new
+   * revocation.
+   */
   async #waitForPending(): Promise<void> {
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
   }
@@ -282,8 +288,8 @@ export class Leases {
   }
 
   /**
-   * Reads the state and the keys of a lease. Unless the client has permission to read all of the keys, `keys` is empty
-   * and `keyCount` is 0.
+   * Reads the state and the keys of a lease. Unless the client has permission to read all of the keys, `keys`
+   * is empty and `keyCount` is 0.
    *
    * @param lease - The lease ID.
    * @param options - The timeout and abort signal.
@@ -311,7 +317,8 @@ export class Leases {
   }
 
   /**
-   * Sets the cluster's lease limit, which is initially 100,000. Lowering the limit does not revoke existing leases.
+   * Sets the cluster's lease limit, which is initially 100,000. Lowering the limit does not revoke existing
+   * leases.
    *
    * @param maxLeases - The new limit, from 1 to 1,000,000.
    * @param options - The timeout and abort signal.

@@ -1,4 +1,6 @@
-/** Lets operators list and close the sessions of all clients. The SDK manages its own session automatically. */
+/**
+ * Lets operators list and close the sessions of all clients. The SDK manages its own session automatically.
+ */
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -15,7 +17,10 @@ export interface SessionState {
   readonly principal: string;
   /** The TTL in milliseconds. */
   readonly ttlMs: number;
-  /** The time until the session expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives first. */
+  /**
+   * The time until the session expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives
+   * first.
+   */
   readonly remainingMs: number;
   /** Number of write responses that the cluster stores for this session, to deduplicate retries. */
   readonly responseCount: number;
@@ -26,8 +31,8 @@ export interface SessionState {
 const NO_OPTIONS = {};
 
 /**
- * Lists and closes client sessions, as `db.sessions`. The cluster uses sessions to deduplicate retried writes. These
- * methods are meant for operators, because each client manages its own session automatically.
+ * Lists and closes client sessions, as `db.sessions`. The cluster uses sessions to deduplicate retried
+ * writes. These methods are meant for operators, because each client manages its own session automatically.
  */
 export class Sessions {
   readonly #calls: RequestSender;
@@ -58,13 +63,13 @@ export class Sessions {
   }
 
   /**
-   * Closes a session. Its client opens a new session with its next write, and can no longer look up the outcome of
-   * writes that were in flight.
+   * Closes a session. Its client opens a new session with its next write, and can no longer look up the
+   * outcome of writes that were in flight.
    *
    * @param session - The session ID.
    * @param options - The timeout and abort signal.
-   * @returns `false` if the session does not exist. The request is retried after a lost response, so this can also mean
-   *   that the first attempt closed the session.
+   * @returns `false` if the session does not exist. The request is retried after a lost response, so this can
+   *   also mean that the first attempt closed the session.
    * @throws `SESSION_NOT_OWNED` if another principal opened the session.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {

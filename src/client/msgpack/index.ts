@@ -1,4 +1,7 @@
-/** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
+/**
+ * `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications
+ * need it.
+ */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 
@@ -22,30 +25,30 @@ function lostText(text: string): string | undefined {
 }
 
 /**
- * The type that `msgpack<T>()` returns for a stored `T`. A class instance becomes the result of its `toJSON` method, or
- * its fields without its methods. Types that MessagePack cannot represent become `never`.
+ * The type that `msgpack<T>()` returns for a stored `T`. A class instance becomes the result of its `toJSON`
+ * method, or its fields without its methods. Types that MessagePack cannot represent become `never`.
  *
  * @typeParam T - The type of the value that was written.
  */
 export type MsgpackDecoded<T> = Decoded<T, 'msgpack'>;
 
 /**
- * Returns a MessagePack codec for a type with a part that it cannot represent, such as a `Map`. That part has the type
- * `never`, so a write that contains it does not compile.
+ * Returns a MessagePack codec for a type with a part that it cannot represent, such as a `Map`. That part has
+ * the type `never`, so a write that contains it does not compile.
  */
 export function msgpack<T>(this: IfRejected<T, 'msgpack'>): Codec<Encodable<T, 'msgpack'>, MsgpackDecoded<T>>;
 /**
- * Returns a codec that stores values as MessagePack. Reads return a {@link MsgpackDecoded}. Decoded values are not
- * validated against that type.
+ * Returns a codec that stores values as MessagePack. Reads return a {@link MsgpackDecoded}. Decoded values
+ * are not validated against that type.
  *
- * Unlike `json()`, it preserves bytes, typed arrays, dates, bigints, sets, regular expressions, `NaN`, `Infinity` and
- * `undefined`. An `Error` keeps its name, message and cause. Sets and typed arrays other than `Buffer` use extensions
- * of the `msgpackr` package, which other MessagePack libraries may not support. A `Buffer` reads back as a
- * `Uint8Array` in runtimes without that class, such as browsers.
+ * Unlike `json()`, it preserves bytes, typed arrays, dates, bigints, sets, regular expressions, `NaN`,
+ * `Infinity` and `undefined`. An `Error` keeps its name, message and cause. Sets and typed arrays other than
+ * `Buffer` use extensions of the `msgpackr` package, which other MessagePack libraries may not support. A
+ * `Buffer` reads back as a `Uint8Array` in runtimes without that class, such as browsers.
  *
- * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, function, symbol, invalid date,
- * circular reference, lone surrogate, a property named `__proto__`, or a string of more than 64 bytes that starts with
- * a byte order mark.
+ * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, function, symbol, invalid
+ * date, circular reference, lone surrogate, a property named `__proto__`, or a string of more than 64 bytes
+ * that starts with a byte order mark.
  *
  * @example
  * ```ts

@@ -1,6 +1,6 @@
 /**
- * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so without
- * this it would silently store a Set from another realm as `{}`, and a Date as a string.
+ * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so
+ * without this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
 import { isError } from '../../wire/thrown.ts';
 import { applyToJson, tagOf } from '../arguments/plain-data.ts';
@@ -11,7 +11,10 @@ interface BufferClass {
 
 /** Read when the module loads, as msgpackr does. Fake timers replace the global class later. */
 const OwnDate = Date;
-/** A bundler may supply `Buffer` without making it a property of `globalThis`, as Next.js does for its edge runtime. */
+/**
+ * A bundler may supply `Buffer` without making it a property of `globalThis`, as Next.js does for its edge
+ * runtime.
+ */
 // oxlint-disable-next-line no-restricted-globals -- it is used only if it exists
 const OwnBuffer: BufferClass | undefined = typeof Buffer === 'undefined' ? undefined : Buffer;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
@@ -19,7 +22,9 @@ const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 const SCALAR_TAGS = new Set(['Date', 'ArrayBuffer']);
 const ERROR_FIELDS = ['name', 'message', 'cause', 'errors'];
 
-/** Returns the values nested in a type that msgpackr preserves and JSON does not; undefined for other types. */
+/**
+ * Returns the values nested in a type that msgpackr preserves and JSON does not; undefined for other types.
+ */
 export function extensionFields(value: unknown): object | undefined {
   if (value === undefined || typeof value === 'number' || typeof value === 'bigint') return [];
   if (isA(value, 'Set')) return [...value];
@@ -29,8 +34,8 @@ export function extensionFields(value: unknown): object | undefined {
 }
 
 /**
- * Returns a Buffer over the same memory, if the runtime has that class. msgpackr copies each binary value into a new
- * instance of its input's class, so this makes a Buffer read back as a Buffer.
+ * Returns a Buffer over the same memory, if the runtime has that class. msgpackr copies each binary value
+ * into a new instance of its input's class, so this makes a Buffer read back as a Buffer.
  */
 export function asBuffer(bytes: Uint8Array): Uint8Array {
   return OwnBuffer?.from(bytes.buffer, bytes.byteOffset, bytes.length) ?? bytes;

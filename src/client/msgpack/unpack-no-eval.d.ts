@@ -1,4 +1,6 @@
-/** Declares types for msgpackr's `eval`-free decoder, which ships without them. Web pages may forbid `eval`. */
+/**
+ * Declares types for msgpackr's `eval`-free decoder, which ships without them. Web pages may forbid `eval`.
+ */
 declare module 'msgpackr/unpack-no-eval' {
   export { Unpackr } from 'msgpackr/unpack';
 }

@@ -53,7 +53,10 @@ export interface CancellableCall {
 
 /** An open watch. */
 export interface WatchStream {
-  /** Reports that the application has read this many bytes of changes, so that flow control lets the node send more. */
+  /**
+   * Reports that the application has read this many bytes of changes, so that flow control lets the node send
+   * more.
+   */
   consumed(bytes: number): void;
   /** Closes the watch. */
   close(): void;
@@ -71,7 +74,9 @@ export class EngineDriver {
   readonly #serviceListeners: ServiceListeners;
   /** Notifies the application of a problem that fails none of its calls, at a limited rate. */
   readonly warn: (warning: Error) => void;
-  /** Called, perhaps several times, after the client has closed itself or has switched to a recovered cluster. */
+  /**
+   * Called, perhaps several times, after the client has closed itself or has switched to a recovered cluster.
+   */
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
   #flushPlanned = false;
@@ -124,9 +129,10 @@ export class EngineDriver {
   }
 
   /**
-   * Starts the timeout of a call that makes several requests. The returned function gives the remaining milliseconds.
-   * The default timeout leaves out the time for which each step has waited behind earlier requests, and the rest of
-   * the turn in which a step began: a loop that makes very many calls takes seconds, in which none can complete.
+   * Starts the timeout of a call that makes several requests. The returned function gives the remaining
+   * milliseconds. The default timeout leaves out the time for which each step has waited behind earlier
+   * requests, and the rest of the turn in which a step began: a loop that makes very many calls takes
+   * seconds, in which none can complete.
    */
   countDown(limits: TimeoutAndSignal): () => number {
     let leftMs = limits.timeoutMs;
@@ -161,7 +167,9 @@ export class EngineDriver {
     return this.#engine.service(this.now()) === 'available';
   }
 
-  /** Calls `listener` when the client loses or regains service. The returned function removes the listener. */
+  /**
+   * Calls `listener` when the client loses or regains service. The returned function removes the listener.
+   */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
     const remove = this.#serviceListeners.add(listener);
     this.#scheduleFlush();
@@ -169,11 +177,12 @@ export class EngineDriver {
   }
 
   /**
-   * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request; otherwise null.
-   * All calls that are rejected in one event-loop turn share the promise, because creating an error for each is slow.
+   * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request;
+   * otherwise null. All calls that are rejected in one event-loop turn share the promise, because creating an
+   * error for each is slow.
    *
-   * While tracing is on, this method always returns null. The engine then rejects each call separately, so that each
-   * call appears in the trace.
+   * While tracing is on, this method always returns null. The engine then rejects each call separately, so
+   * that each call appears in the trace.
    */
   rejection(limits: TimeoutAndSignal): Promise<never> | null {
     const isAdmitted = this.#engine.admits(limits.timeoutMs, this.#platform.now(), timeoutKindOf(limits));
@@ -182,7 +191,9 @@ export class EngineDriver {
     return this.#rejection;
   }
 
-  /** Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less. */
+  /**
+   * Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less.
+   */
   call(work: RequestPayload, limits: TimeoutAndSignal): Promise<ResponseMessage> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true) {
       return this.start(work, limits).response;
@@ -206,13 +217,17 @@ export class EngineDriver {
     if (trace?.isOn() !== true || IS_UNTRACED in limits) return this.#begin(work, limits, null);
     const traced: CallDescription = { operation: operationNameOf(work), node: undefined };
     const call = this.#begin(work, limits, traced);
-    // A rejection by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an error.
+    // A rejection by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an
+    // error.
     const reported = trace.run(traced, () => call.response.then(throwIfRejected), work);
     const response = (): Promise<ResponseMessage> => call.response;
     return { ...call, response: reported.then(response, response) };
   }
 
-  /** Reports `work` as one call. `waitQueue` is a key or the key prefix of the lock or queue that it uses, if any. */
+  /**
+   * Reports `work` as one call. `waitQueue` is a key or the key prefix of the lock or queue that it uses, if
+   * any.
+   */
   trace<T>(
     operation: string,
     waitQueue: string | null,
@@ -258,7 +273,10 @@ export class EngineDriver {
     return signal === undefined ? NOTHING_TO_RELEASE : this.#aborts.watch(signal, run);
   }
 
-  /** Delays all writes that start from now on, until the returned function is called. The writes keep their order. */
+  /**
+   * Delays all writes that start from now on, until the returned function is called. The writes keep their
+   * order.
+   */
   holdWrites(): () => void {
     const hold = this.#engine.holdWrites();
     return () => {
@@ -268,7 +286,8 @@ export class EngineDriver {
   }
 
   /**
-   * Opens a watch. `onUpdate` is called with each batch of changes, each progress report, and the final error, if any.
+   * Opens a watch. `onUpdate` is called with each batch of changes, each progress report, and the final
+   * error, if any.
    */
   watch(terms: WatchParams, timeoutMs: number, onUpdate: (news: WatchUpdate) => void): WatchStream {
     const id = this.#engine.watch(terms, timeoutMs, this.#platform.now());
@@ -289,8 +308,8 @@ export class EngineDriver {
   }
 
   /**
-   * Fails all pending requests and watches with CLOSED, and closes the sockets. Resolves when they are closed, or after
-   * `CLEANUP_TIMEOUT_MS` at the latest.
+   * Fails all pending requests and watches with CLOSED, and closes the sockets. Resolves when they are
+   * closed, or after `CLEANUP_TIMEOUT_MS` at the latest.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -342,15 +361,17 @@ export class EngineDriver {
       this.onLeasesLost(clusterReplacedError('LEASE_NOT_FOUND'));
     }
     this.#serviceListeners.update(this.#engine);
-    // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
+    // Settle the callers' promises only after the I/O above, because callers may react by starting new
+    // requests.
     this.#deliverResults(output);
   }
 
   #deliverResults({ settled, news }: EngineResults): void {
     for (const settlement of settled) settleCallerPromise(settlement);
     if (news.length === 0) return;
-    // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The callers can
-    // then send their next requests first. Notifying a hundred watchers takes about a millisecond.
+    // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The
+    // callers can then send their next requests first. Notifying a hundred watchers takes about a
+    // millisecond.
     const callersContinue = settled.length > 0 || this.#updates.length > 0;
     for (const each of news) this.#updates.push(each);
     if (callersContinue) this.#scheduleFlush();
@@ -399,7 +420,8 @@ export class EngineDriver {
     this.#engine.received(connection, decoded.value, this.#platform.now());
     const results = this.#engine.takeResults();
     if (results === null) return this.flush();
-    // A caller that gets its response usually sends the next request. One flush at the end of the turn serves both.
+    // A caller that gets its response usually sends the next request. One flush at the end of the turn serves
+    // both.
     this.#deliverResults(results);
     this.#scheduleFlush();
   }
@@ -410,8 +432,8 @@ export class EngineDriver {
   }
 
   /**
-   * Sets the timer that wakes the engine. If the timer is already set for an earlier time, it is left alone, because
-   * one needless wake-up is cheaper than resetting the timer.
+   * Sets the timer that wakes the engine. If the timer is already set for an earlier time, it is left alone,
+   * because one needless wake-up is cheaper than resetting the timer.
    */
   #setWakeTimer(wakeAt: number): void {
     if (wakeAt >= this.#timerAt && wakeAt !== Infinity) return;
@@ -430,7 +452,10 @@ function timeoutKindOf(limits: TimeoutAndSignal): TimeoutKind {
   return IS_DEFAULT_TIMEOUT in limits ? 'default' : 'given';
 }
 
-/** Returns a rejected promise that is marked as handled, so that Node.js reports no unhandled rejection for it. */
+/**
+ * Returns a rejected promise that is marked as handled, so that Node.js reports no unhandled rejection for
+ * it.
+ */
 function handledRejection(rejection: QuorateError): Promise<never> {
   const promise = Promise.reject(rejection);
   promise.catch(() => {});
@@ -445,8 +470,9 @@ interface SharedAbortListener {
 }
 
 /**
- * Shares one listener per AbortSignal among all calls that use the signal, because Node.js warns of a leak when a
- * signal has more than ten listeners. The listener is removed when the last of these calls has completed.
+ * Shares one listener per AbortSignal among all calls that use the signal, because Node.js warns of a leak
+ * when a signal has more than ten listeners. The listener is removed when the last of these calls has
+ * completed.
  */
 class AbortListeners {
   readonly #watched = new Map<AbortSignal, SharedAbortListener>();

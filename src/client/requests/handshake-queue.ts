@@ -1,10 +1,12 @@
 /**
  * Limits the concurrent handshakes with each address. If a process with hundreds of clients began all their
- * handshakes at once, they would share the CPU evenly and all time out together, again after each retry. Addresses are
- * independent, so a frozen node delays no connection to another one, and a process with few clients never waits.
+ * handshakes at once, they would share the CPU evenly and all time out together, again after each retry.
+ * Addresses are independent, so a frozen node delays no connection to another one, and a process with few
+ * clients never waits.
  *
- * A client needs only one connection to renew its leases, so clients that have none go first. Otherwise the newest
- * attempt goes first: under a backlog, the oldest one would time out in the middle of its handshake, and waste that work.
+ * A client needs only one connection to renew its leases, so clients that have none go first. Otherwise the
+ * newest attempt goes first: under a backlog, the oldest one would time out in the middle of its handshake,
+ * and waste that work.
  */
 import type { Cancel } from '../../base/clock.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -26,8 +28,9 @@ export class HandshakeQueue {
   readonly #whenStalled: (release: () => void) => Cancel;
 
   /**
-   * `whenStalled` calls `release` once a handshake is only waiting for the network. That handshake continues, but gives up
-   * its place. Otherwise a slow link, or one frozen node behind a load balancer, would hold up all other clients.
+   * `whenStalled` calls `release` once a handshake is only waiting for the network. That handshake continues,
+   * but gives up its place. Otherwise a slow link, or one frozen node behind a load balancer, would hold up
+   * all other clients.
    */
   constructor(maxConcurrent: number, whenStalled: (release: () => void) => Cancel) {
     this.#maxConcurrent = maxConcurrent;
@@ -35,8 +38,8 @@ export class HandshakeQueue {
   }
 
   /**
-   * Calls `connect` now or when it is this socket's turn. The handshake lasts until the socket opens or closes. `client`
-   * is the same object for all sockets of one client.
+   * Calls `connect` now or when it is this socket's turn. The handshake lasts until the socket opens or
+   * closes. `client` is the same object for all sockets of one client.
    */
   open(
     client: object,

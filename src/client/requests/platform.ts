@@ -1,6 +1,6 @@
 /**
- * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies them for
- * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
+ * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies
+ * them for Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -14,7 +14,10 @@ export interface Platform {
   readonly endOfTurn: (run: () => void) => void;
   /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
-  /** Returns the time of day, in milliseconds. It can jump, but unlike `now` it advances while the machine sleeps. */
+  /**
+   * Returns the time of day, in milliseconds. It can jump, but unlike `now` it advances while the machine
+   * sleeps.
+   */
   readonly wallNow: () => number;
   /** Calls `run` once, after about `delayMs` (at most 2^31 - 1). The returned function cancels the timer. */
   readonly schedule: (delayMs: number, run: () => void) => () => void;
@@ -39,13 +42,18 @@ export interface TransactScope {
   exit<T>(work: () => T): T;
 }
 
-/** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */
+/**
+ * A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set
+ * back.
+ */
 export type ClockReading = readonly [monotonicMs: number, wallMs: number];
 
 export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;
-  /** Calls `begin` immediately, and reports the start of the call and its result or error to the subscribers. */
+  /**
+   * Calls `begin` immediately, and reports the start of the call and its result or error to the subscribers.
+   */
   readonly run: <T>(call: CallDescription, begin: () => Promise<T>, request?: RequestPayload) => Promise<T>;
 }
 
@@ -70,9 +78,9 @@ export interface CallDescription {
 }
 
 /**
- * The message on the `quorate.call` tracing channel of `node:diagnostics_channel`. All events of one call receive the
- * same object. Background requests, such as lease renewals, are not traced. What a call covers depends on its
- * `operation`:
+ * The message on the `quorate.call` tracing channel of `node:diagnostics_channel`. All events of one call
+ * receive the same object. Background requests, such as lease renewals, are not traced. What a call covers
+ * depends on its `operation`:
  *
  * - `put`, `get`, `txn` and other requests cover one request with its retries. A scan reports each page.
  * - `transact` covers all attempts, whose reads and commits are nested calls.
@@ -82,7 +90,8 @@ export interface CallDescription {
  */
 export interface TracedCall extends CallDescription {
   /**
-   * Set when the call fails: a `QuorateError`, or what the application's callback threw. Its message may contain keys.
+   * Set when the call fails: a `QuorateError`, or what the application's callback threw. Its message may
+   * contain keys.
    */
   readonly error?: unknown;
   /**
@@ -92,8 +101,8 @@ export interface TracedCall extends CallDescription {
    */
   keys(): string[];
   /**
-   * A `start` subscriber may set this to run the call in an asynchronous context, so that spans in the application's
-   * callback become children of the call's span. It must call `run` once and return its result.
+   * A `start` subscriber may set this to run the call in an asynchronous context, so that spans in the
+   * application's callback become children of the call's span. It must call `run` once and return its result.
    */
   runInContext?: (run: () => Promise<void>) => Promise<void>;
 }
@@ -116,7 +125,9 @@ export type OpenSocket = (
 ) => ClientSocket;
 
 export interface ClientSocket {
-  /** Sends a frame. Allowed only between `opened` and `closed`. The caller never modifies `frame` afterwards. */
+  /**
+   * Sends a frame. Allowed only between `opened` and `closed`. The caller never modifies `frame` afterwards.
+   */
   send(frame: Uint8Array): void;
   /** Closes the socket, in any state. It must not wait long for the peer to confirm. */
   close(): void;
@@ -125,8 +136,8 @@ export interface ClientSocket {
 export interface SocketEvents {
   opened(): void;
   /**
-   * Called when any bytes have arrived, before `frame` if they complete one. Never called in browsers, which cannot
-   * detect this.
+   * Called when any bytes have arrived, before `frame` if they complete one. Never called in browsers, which
+   * cannot detect this.
    */
   onBytes(): void;
   /** Called with each complete binary frame. The socket must not reuse or modify `bytes` afterwards. */
@@ -134,13 +145,15 @@ export interface SocketEvents {
   /** Called when the node has sent something other than a binary frame. */
   malformed(reason: string): void;
   /**
-   * Called exactly once when the socket has closed or has failed to open. `code` classifies the cause, such as
-   * UNAUTHENTICATED, and defaults to UNAVAILABLE.
+   * Called exactly once when the socket has closed or has failed to open. `code` classifies the cause, such
+   * as UNAUTHENTICATED, and defaults to UNAVAILABLE.
    */
   closed(reason: string, code?: ErrorCode, cause?: Error): void;
 }
 
-/** Opens a socket. Without TLS, a password is sent only after the node has responded to a probe without TLS. */
+/**
+ * Opens a socket. Without TLS, a password is sent only after the node has responded to a probe without TLS.
+ */
 export function dial(
   platform: Platform,
   credentials: ClientCredentials | null,
@@ -176,7 +189,9 @@ export function dial(
 
 function ignore(): void {}
 
-/** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
+/**
+ * Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event.
+ */
 function open(
   platform: Platform,
   credentials: ClientCredentials | null,
@@ -193,7 +208,10 @@ function open(
   }
 }
 
-/** Returns the WebSocket subprotocols to offer: the client protocol, and one that carries the access token, if any. */
+/**
+ * Returns the WebSocket subprotocols to offer: the client protocol, and one that carries the access token, if
+ * any.
+ */
 export function offeredSubprotocols(subprotocol: string, credentials: ClientCredentials | null): string[] {
   const token = credentials?.token ?? null;
   return token === null ? [subprotocol] : [subprotocol, `${TOKEN_SUBPROTOCOL}${token}`];
@@ -207,8 +225,8 @@ export interface PlatformTimers<Timer> {
 }
 
 /**
- * Builds the clock, timer and random functions of a platform. The timers are captured when the SDK is loaded, so that
- * fake timers in an application's tests do not stall its connections.
+ * Builds the clock, timer and random functions of a platform. The timers are captured when the SDK is loaded,
+ * so that fake timers in an application's tests do not stall its connections.
  */
 export function createBasePlatform<Timer>({
   performance,
@@ -218,7 +236,8 @@ export function createBasePlatform<Timer>({
   return {
     now: () => performance.now(),
     wallNow: Date.now,
-    // Use a cryptographically secure source, because session ids derive from these numbers and must not be guessable.
+    // Use a cryptographically secure source, because session ids derive from these numbers and must not be
+    // guessable.
     random: () => (crypto.getRandomValues(new Uint32Array(1))[0] ?? 0) / 2 ** 32,
     schedule: (delayMs, run) => {
       const timer = setTimeout(run, delayMs);

@@ -10,7 +10,10 @@ import type {
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { unexpectedResponse, unwrapReadResponse } from './responses.ts';
 
-/** Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current state. */
+/**
+ * Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current
+ * state.
+ */
 export function queryAtRevision(
   revision: number | null,
   read: GetQuery | ScanQuery,
@@ -22,7 +25,10 @@ export function queryAtRevision(
 
 const CURRENT_REVISION = 0;
 
-/** Extracts the records from the response to a get, in the order of the requested keys; null for a missing key. */
+/**
+ * Extracts the records from the response to a get, in the order of the requested keys; null for a missing
+ * key.
+ */
 export function recordsFromResponse(response: ResponseMessage): readonly (KvRecord | null)[] {
   if (response.type === 'readResponse' && response.result.type === 'get') return response.result.records;
   const { result } = unwrapReadResponse('historical', response).result;
@@ -41,7 +47,10 @@ export interface RecordPage {
   readonly revision: number;
 }
 
-/** Extracts the page from the response to a scan. `revision` is the requested revision; null for the current state. */
+/**
+ * Extracts the page from the response to a scan. `revision` is the requested revision; null for the current
+ * state.
+ */
 export function pageFromResponse(response: ResponseMessage, revision: number | null): RecordPage {
   if (response.type === 'readResponse' && response.result.type === 'scan') {
     const { records, count, more } = response.result;

@@ -17,8 +17,8 @@ import { IS_UNTRACED, untraced } from './untraced.ts';
 const FIRST_KEY = Uint8Array.of(0);
 
 /**
- * The timeout and signal for cleanup requests, such as revoking a lease. They are independent of the caller's deadline
- * and signal, so that cleanup still runs after a timeout or an abort.
+ * The timeout and signal for cleanup requests, such as revoking a lease. They are independent of the caller's
+ * deadline and signal, so that cleanup still runs after a timeout or an abort.
  */
 export const CLEANUP_LIMITS: TimeoutAndSignal = { timeoutMs: CLEANUP_TIMEOUT_MS, signal: undefined };
 
@@ -36,8 +36,8 @@ export class RequestSender {
   }
 
   /**
-   * Throws if the caller runs inside the function of a `transact` that uses this sender. `replacement` is what the
-   * application should use instead of `method`.
+   * Throws if the caller runs inside the function of a `transact` that uses this sender. `replacement` is
+   * what the application should use instead of `method`.
    */
   checkOutsideTransact(method: string, replacement?: string): void {
     if (this.driver.transactScope?.isInside(this) !== true) return;
@@ -48,15 +48,19 @@ export class RequestSender {
     );
   }
 
-  /** Runs `work` without that check. Background tasks need this, because they inherit the context that started them. */
+  /**
+   * Runs `work` without that check. Background tasks need this, because they inherit the context that started
+   * them.
+   */
   outsideTransact<T>(work: () => T): T {
     const scope = this.driver.transactScope;
     return scope === undefined ? work() : scope.exit(work);
   }
 
   /**
-   * Sends a write that the client may reject when it is overloaded, such as a put (wire/operations/write-priority.ts).
-   * `make` builds the operation, and is not called if the write is rejected.
+   * Sends a write that the client may reject when it is overloaded, such as a put
+   * (wire/operations/write-priority.ts). `make` builds the operation, and is not called if the write is
+   * rejected.
    */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<ResponseMessage> {
     return this.#runRejectingOnThrow(
@@ -69,7 +73,10 @@ export class RequestSender {
     return this.#runRejectingOnThrow(options, (limits) => this.#write(operation, limits));
   }
 
-  /** Sends a read. `make` builds the query, and is not called if the client is overloaded and rejects the read. */
+  /**
+   * Sends a read. `make` builds the query, and is not called if the client is overloaded and rejects the
+   * read.
+   */
   read(options: ReadOptions, make: () => AnyQuery): Promise<ResponseMessage> {
     return this.#runRejectingOnThrow(
       options,
@@ -78,8 +85,8 @@ export class RequestSender {
   }
 
   /**
-   * Calls `begin` and turns an exception into a rejected promise. This is not an async function, because an async
-   * function would keep its variables in memory until the response arrives.
+   * Calls `begin` and turns an exception into a rejected promise. This is not an async function, because an
+   * async function would keep its variables in memory until the response arrives.
    */
   #runRejectingOnThrow(
     options: CallOptions,
@@ -103,9 +110,9 @@ export class RequestSender {
   }
 
   /**
-   * Returns the store's current revision, and delays this client's new writes until the response arrives. These writes
-   * therefore get higher revisions than the result. Otherwise an application could start a watch, write a key, and never see
-   * that write in the watch.
+   * Returns the store's current revision, and delays this client's new writes until the response arrives.
+   * These writes therefore get higher revisions than the result. Otherwise an application could start a
+   * watch, write a key, and never see that write in the watch.
    */
   async readRevisionBeforeWrites(key: Uint8Array, limits: TimeoutAndSignal): Promise<number> {
     const release = this.driver.holdWrites();
@@ -145,14 +152,16 @@ export class RequestSender {
     return IS_UNTRACED in options ? untraced(limits) : limits;
   }
 
-  /** Returns the limits for the start of a watch or cache, to which the timeout of `connect` does not apply. */
+  /**
+   * Returns the limits for the start of a watch or cache, to which the timeout of `connect` does not apply.
+   */
   startLimits({ timeoutMs = Infinity, ...options }: CallOptions): TimeoutAndSignal {
     return this.limits({ ...options, timeoutMs: timeoutMs === Infinity ? MAX_TIMER_MS : timeoutMs });
   }
 
   /**
-   * Starts one deadline for a call that makes several requests. The returned function gives the remaining timeout and
-   * the signal for the next request, and throws TIMEOUT after the deadline.
+   * Starts one deadline for a call that makes several requests. The returned function gives the remaining
+   * timeout and the signal for the next request, and throws TIMEOUT after the deadline.
    */
   deadline(options: CallOptions): () => TimeoutAndSignal {
     const limits = this.limits(options);

@@ -38,8 +38,9 @@ export type ResolvedWrite =
     };
 
 /**
- * The result of a resolved write. For a put, delete, increment or push, it is what the call would have returned without
- * a namespace or codec. A range deletion that skips internal keys is reported as a transaction.
+ * The result of a resolved write. For a put, delete, increment or push, it is what the call would have
+ * returned without a namespace or codec. A range deletion that skips internal keys is reported as a
+ * transaction.
  */
 export type ResolvedResult =
   | PutResult
@@ -55,12 +56,16 @@ export type ResolvedResult =
       readonly lease: bigint;
     };
 
-/** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
+/**
+ * Extracts the session and sequence number of a write from its error, or from the error's
+ * `details.operation`.
+ */
 export function parseWriteId(operation: unknown): WriteId {
   const text = QuorateError.is(operation) ? operation.details.operation : operation;
   const match = typeof text === 'string' ? /^(\d{1,19})\/(\d{1,15})$/.exec(text) : null;
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
-  // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
+  // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked
+  // up.
   if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
   const message = 'resolve() requires an error with details.operation';
   throw invalidArgumentError(message);
@@ -70,7 +75,10 @@ function isSessionGone({ code }: QuorateError): boolean {
   return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED';
 }
 
-/** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored response. */
+/**
+ * Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored
+ * response.
+ */
 export async function resolveWrite(
   driver: EngineDriver,
   write: WriteId,

@@ -42,7 +42,10 @@ export interface IncrementResult {
 export interface PushResult {
   /** The job ID, such as `42` or `42-1`. */
   readonly id: string;
-  /** Whether an earlier push had the same `dedupId`. Then no job was added, and `id` is that of the earlier one. */
+  /**
+   * Whether an earlier push had the same `dedupId`. Then no job was added, and `id` is that of the earlier
+   * one.
+   */
   readonly isDuplicate: boolean;
 }
 
@@ -62,7 +65,9 @@ export interface ReadMetadata {
   readonly term: number;
   /** The consistency level at which the read was served. */
   readonly level: ReadLevel;
-  /** An upper bound of how stale the result is, in milliseconds; 0 if linearizable, `undefined` if unknown. */
+  /**
+   * An upper bound of how stale the result is, in milliseconds; 0 if linearizable, `undefined` if unknown.
+   */
   readonly ageMs: number | undefined;
 }
 
@@ -73,7 +78,8 @@ export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
 }
 
 /**
- * Extracts the response to a write. Throws if the state machine rejected the write, or if the response has another type.
+ * Extracts the response to a write. Throws if the state machine rejected the write, or if the response has
+ * another type.
  */
 export function unwrapWriteResponse<T extends OperationResponse['type']>(
   type: T,

@@ -1,6 +1,6 @@
 /**
- * Implements a scan as an async iterable. The next page is fetched while the application reads the current page. All pages
- * are read at the revision of the first page, so the scan sees a consistent snapshot.
+ * Implements a scan as an async iterable. The next page is fetched while the application reads the current
+ * page. All pages are read at the revision of the first page, so the scan sees a consistent snapshot.
  */
 import type { Bytes, KeyRange, Query, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
@@ -29,8 +29,8 @@ interface PageFetch {
 }
 
 /**
- * Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop.
- * It returns null if there is nothing to scan.
+ * Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the
+ * loop. It returns null if there is nothing to scan.
  */
 export async function* iterateScanEntries<Out>(
   plan: () => ScanPlan | null,
@@ -43,7 +43,10 @@ export async function* iterateScanEntries<Out>(
   }
 }
 
-/** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */
+/**
+ * Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the
+ * previous one.
+ */
 export async function* fetchPages({
   range,
   hidden,
@@ -65,7 +68,8 @@ export async function* fetchPages({
       next = null;
       if (rest !== null && left > 0) {
         const query = pageQuery(rest, terms, left, page.revision);
-        // Pass the scan's revision as `minRevision`, so that a lagging node waits until it has applied that revision.
+        // Pass the scan's revision as `minRevision`, so that a lagging node waits until it has applied that
+        // revision.
         next = { call: fetch(query, Math.max(minRevision, page.revision)), at: page.revision };
         // Avoid an unhandled rejection of the prefetch. The loop throws the error when it reaches that page.
         next.call.response.catch(() => {});
@@ -78,8 +82,8 @@ export async function* fetchPages({
 }
 
 /**
- * Counts the keys in a range. This can take several requests, because a node examines only a limited number of keys per
- * request if the query has a filter or an earlier revision.
+ * Counts the keys in a range. This can take several requests, because a node examines only a limited number
+ * of keys per request if the query has a filter or an earlier revision.
  */
 export async function countKeysInRange({ range, hidden, terms, fetch }: ScanPlan): Promise<number> {
   const { minRevision, atRevision } = terms;

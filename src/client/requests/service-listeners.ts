@@ -46,7 +46,9 @@ export class ServiceListeners {
     return () => void this.#subscriptions.delete(subscription);
   }
 
-  /** Calls the listeners whose last report no longer holds. Without listeners, warns once of a long outage. */
+  /**
+   * Calls the listeners whose last report no longer holds. Without listeners, warns once of a long outage.
+   */
   update(engine: Engine): void {
     const now = this.#platform.now();
     const service = engine.service(now);

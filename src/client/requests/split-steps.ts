@@ -1,4 +1,7 @@
-/** Turns a deletion or scan that leaves out internal keys into a transaction with one step for each part of its range. */
+/**
+ * Turns a deletion or scan that leaves out internal keys into a transaction with one step for each part of
+ * its range.
+ */
 import type { KeyRange, StepResult, TxnResponse } from '../../wire/messages/client-protocol.ts';
 import { unexpectedResponse } from './responses.ts';
 

@@ -5,7 +5,10 @@ import type { Platform } from './platform.ts';
 const WINDOW_MS = 60_000;
 const WARNINGS_PER_WINDOW = 10;
 
-/** Returns a function that emits warnings. Each error code has its own limit, so that failing jobs hide no lost lock. */
+/**
+ * Returns a function that emits warnings. Each error code has its own limit, so that failing jobs hide no
+ * lost lock.
+ */
 export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (warning: Error) => void {
   const windows = new Map<string | undefined, { readonly endsAt: number; count: number }>();
   return (warning) => {

@@ -1,4 +1,6 @@
-/** What the stores for other libraries share: the namespace that holds their keys, and the TTLs of those keys. */
+/**
+ * What the stores for other libraries share: the namespace that holds their keys, and the TTLs of those keys.
+ */
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';

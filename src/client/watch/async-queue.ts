@@ -1,6 +1,6 @@
 /**
- * An async queue between a watch and the loop that reads it. The queue needs no size limit, because the watch's flow
- * control limits how much the node sends.
+ * An async queue between a watch and the loop that reads it. The queue needs no size limit, because the
+ * watch's flow control limits how much the node sends.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 

@@ -50,7 +50,10 @@ export class CacheAgeTracker {
     this.#scheduleProbe();
   }
 
-  /** Records that the cache was reloaded from a snapshot that contains every write acknowledged before `sentAt`. */
+  /**
+   * Records that the cache was reloaded from a snapshot that contains every write acknowledged before
+   * `sentAt`.
+   */
   reloaded(sentAt: ClockReading): void {
     if (sentAt[0] > this.#completeAt[0]) this.#completeAt = sentAt;
   }
@@ -67,7 +70,8 @@ export class CacheAgeTracker {
       this.#open = { sentAt, revision };
       this.reached(this.#revision);
     } catch {
-      // Ignore the error and try again later. Meanwhile `ageMs` keeps growing, which shows the problem to the application.
+      // Ignore the error and try again later. Meanwhile `ageMs` keeps growing, which shows the problem to the
+      // application.
       this.#scheduleProbe();
     }
   }

@@ -42,16 +42,16 @@ export interface CacheOptions {
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * How often to confirm that the cache is up to date, in milliseconds; at least 100. While the cluster is reachable,
-   * `ageMs` stays below about twice this value.
+   * How often to confirm that the cache is up to date, in milliseconds; at least 100. While the cluster is
+   * reachable, `ageMs` stays below about twice this value.
    *
    * @defaultValue `1000`
    */
   readonly confirmMs?: number | undefined;
 
   /**
-   * Called with a `VALUE_INVALID` error for each entry that the codec cannot decode. The cache keeps the last valid
-   * entry of that key, or omits the key if it has seen none. If this function throws, the cache closes.
+   * Called with a `VALUE_INVALID` error for each entry that the codec cannot decode. The cache keeps the last
+   * valid entry of that key, or omits the key if it has seen none. If this function throws, the cache closes.
    *
    * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
@@ -62,16 +62,16 @@ const CONFIRM_MS = 1_000;
 const MIN_CONFIRM_MS = 100;
 
 /**
- * An in-memory copy of a key range, returned by `db.cache` and kept up to date by a watch. Reads are synchronous, and
- * `ageMs` reports how stale they may be.
+ * An in-memory copy of a key range, returned by `db.cache` and kept up to date by a watch. Reads are
+ * synchronous, and `ageMs` reports how stale they may be.
  *
- * The copy always reflects exactly one revision, except that a value that cannot be decoded does not replace the
- * previous value. If the watch falls behind compaction, the cache reloads the range and serves the old copy in the
- * meantime.
+ * The copy always reflects exactly one revision, except that a value that cannot be decoded does not replace
+ * the previous value. If the watch falls behind compaction, the cache reloads the range and serves the old
+ * copy in the meantime.
  *
  * Values that consist of plain objects and arrays are decoded once and deeply frozen, so reads return a
- * {@link DeepReadonly}. Values that contain dates, sets, bytes or class instances are decoded on each read, which is
- * slower.
+ * {@link DeepReadonly}. Values that contain dates, sets, bytes or class instances are decoded on each read,
+ * which is slower.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -85,7 +85,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #changed = new ConditionVariable();
   readonly #age: CacheAgeTracker;
   #entries: Map<string, Entry<Out>> | null = null;
-  /** The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived. */
+  /**
+   * The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived.
+   */
   #loading = new Map<string, Entry<Out>>();
   /** When the latest snapshot was requested. */
   #requestedAt = DISTANT_PAST;
@@ -122,7 +124,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);
   }
 
-  /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. @internal */
+  /**
+   * Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. @internal
+   */
   async load(options: CallOptions): Promise<void> {
     void this.#calls.outsideTransact(() => this.#runWatchLoop(options.timeoutMs));
     try {
@@ -197,8 +201,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * An upper bound of the cache's age in milliseconds: the cache contains every write that was acknowledged more than
-   * `ageMs` ago. The age grows while the cluster is unreachable, and the application must decide how much it tolerates.
+   * An upper bound of the cache's age in milliseconds: the cache contains every write that was acknowledged
+   * more than `ageMs` ago. The age grows while the cluster is unreachable, and the application must decide
+   * how much it tolerates.
    */
   get ageMs(): number {
     return this.#age.ageMs;
@@ -248,8 +253,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Yields the cache's revision after each change, until the cache is closed or `signal` aborts. Changes that arrive
-   * while the loop body runs are reported together.
+   * Yields the cache's revision after each change, until the cache is closed or `signal` aborts. Changes that
+   * arrive while the loop body runs are reported together.
    *
    * @param options - A signal that ends the loop without closing the cache.
    */
@@ -298,8 +303,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Keeps the cache up to date with a watch. If the watch fails, starts a new watch from a new snapshot. `fillMs` is
-   * the timeout for the first snapshot.
+   * Keeps the cache up to date with a watch. If the watch fails, starts a new watch from a new snapshot.
+   * `fillMs` is the timeout for the first snapshot.
    */
   async #runWatchLoop(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
@@ -310,7 +315,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       this.#watch = new Watch(this.#calls, this.#view, this.#range, options);
       try {
         for await (const batch of this.#watch) this.#applyBatch(batch);
-        // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read the cache.
+        // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read
+        // the cache.
         await this.#calls.driver.endOfTurn();
         this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
       } catch (error) {
@@ -357,7 +363,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#changed.notifyAll();
   }
 
-  /** Returns `entry` if its value can be decoded. Otherwise reports it, and returns the entry that it would replace. */
+  /**
+   * Returns `entry` if its value can be decoded. Otherwise reports it, and returns the entry that it would
+   * replace.
+   */
   #lastGood(entry: Entry<Out>): Entry<Out> | undefined {
     try {
       if (freezeIfPlain(entry.value)) Object.freeze(entry);
@@ -374,7 +383,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
 const NO_EFFECT = { outcome: 'not-applied' } as const;
 
-/** An async condition variable: `notifyAll` wakes all waiters, and each then checks its own condition again. */
+/**
+ * An async condition variable: `notifyAll` wakes all waiters, and each then checks its own condition again.
+ */
 class ConditionVariable {
   #waiting: (() => void)[] = [];
 

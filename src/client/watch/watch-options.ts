@@ -22,8 +22,8 @@ export interface WatchOptions {
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Where the watch starts. With a number, it starts with the changes of that revision. With `'snapshot'`, it first
-   * yields the current entries in batches of type `snapshot`, and then the later changes.
+   * Where the watch starts. With a number, it starts with the changes of that revision. With `'snapshot'`, it
+   * first yields the current entries in batches of type `snapshot`, and then the later changes.
    *
    * @defaultValue now, which includes every write that this client makes after the call
    */
@@ -44,8 +44,9 @@ export interface WatchOptions {
   readonly previous?: boolean | undefined;
 
   /**
-   * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass the interval
-   * in milliseconds (at least 100), or `true` for every 4 s. Intervals above one minute are reduced to one minute.
+   * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass
+   * the interval in milliseconds (at least 100), or `true` for every 4 s. Intervals above one minute are
+   * reduced to one minute.
    *
    * @defaultValue `false`
    */
@@ -55,7 +56,10 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** One item that a watch yields: the changes of a revision, a page of the initial snapshot, or a progress report. */
+/**
+ * One item that a watch yields: the changes of a revision, a page of the initial snapshot, or a progress
+ * report.
+ */
 export type WatchBatch<Out = Uint8Array> =
   | {
       /** All changes that one revision made in the watched range. */
@@ -94,8 +98,8 @@ export type WatchEvent<Out = Uint8Array> =
       /** The new entry. */
       readonly entry: Entry<Out>;
       /**
-       * The entry before this put. Undefined if the key was new, the `previous` option was not set, or the entry was
-       * compacted.
+       * The entry before this put. Undefined if the key was new, the `previous` option was not set, or the
+       * entry was compacted.
        */
       readonly previous: Entry<Out> | undefined;
     }
@@ -120,7 +124,10 @@ export interface CheckedWatchOptions {
 
 const FILTERS: ReadonlySet<unknown> = new Set<WatchFilter>(['all', 'puts', 'deletes']);
 const MIN_PROGRESS_MS = 100;
-/** An idle watch resumes from its last progress report, which must be well within the default history retention. */
+/**
+ * An idle watch resumes from its last progress report, which must be well within the default history
+ * retention.
+ */
 const MAX_PROGRESS_MS = 60_000;
 
 export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {

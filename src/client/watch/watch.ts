@@ -39,18 +39,21 @@ interface StartedWatch {
 
 interface QueuedBatch<Out> {
   readonly batch: WatchBatch<Out>;
-  /** The batch's encoded size. Once the application has read the batch, the node may send this many more bytes. */
+  /**
+   * The batch's encoded size. Once the application has read the batch, the node may send this many more
+   * bytes.
+   */
   readonly bytes: number;
 }
 
 /**
- * A stream of the changes in a key range, one batch per revision, for a single `for await` loop. The watch starts when
- * `db.watch` is called, not when the loop starts. If its node fails, the watch continues on another node without gaps
- * or duplicates. A slow loop delays only its own watch.
+ * A stream of the changes in a key range, one batch per revision, for a single `for await` loop. The watch
+ * starts when `db.watch` is called, not when the loop starts. If its node fails, the watch continues on
+ * another node without gaps or duplicates. A slow loop delays only its own watch.
  *
- * Leaving the loop closes the watch. An application that never starts the loop must call `close`. The loop ends without
- * an error when the client is closed or the watch's signal aborts. It throws `COMPACTED` if the next revision was
- * compacted.
+ * Leaving the loop closes the watch. An application that never starts the loop must call `close`. The loop
+ * ends without an error when the client is closed or the watch's signal aborts. It throws `COMPACTED` if the
+ * next revision was compacted.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -97,7 +100,10 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return (await this.#started).from;
   }
 
-  /** Returns which node serves the watch, how long it has done so, and the last revision that was fully received. */
+  /**
+   * Returns which node serves the watch, how long it has done so, and the last revision that was fully
+   * received.
+   */
   status(): WatchStatus {
     checkNoOptions(arguments[0]);
     return this.#stream?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
@@ -123,8 +129,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return {
       next: () => this.#batches.next(),
       return: async () => {
-        // Close the watch here instead of relying on the generator's `finally` block. `return()` skips that block if
-        // the generator has not started, and would hang if the generator is waiting for a batch.
+        // Close the watch here instead of relying on the generator's `finally` block. `return()` skips that
+        // block if the generator has not started, and would hang if the generator is waiting for a batch.
         this.close();
         return await this.#batches.return();
       },
@@ -177,8 +183,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   /**
-   * Queues changes, progress or an error for the application's `for await` loop. Events are copied immediately, so that they do
-   * not keep the received network frame in memory.
+   * Queues changes, progress or an error for the application's `for await` loop. Events are copied
+   * immediately, so that they do not keep the received network frame in memory.
    */
   #enqueue(news: WatchUpdate, plan: ResolvedWatchParams): void {
     switch (news.type) {
@@ -229,8 +235,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
           if (this.#closed.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
-        // Subscribe to the changes after the snapshot, without a timeout. The option `timeoutMs` limits only the start
-        // of a watch, and this watch started when it delivered the snapshot.
+        // Subscribe to the changes after the snapshot, without a timeout. The option `timeoutMs` limits only
+        // the start of a watch, and this watch started when it delivered the snapshot.
         this.#openStream(plan, from, Infinity);
       }
       for (;;) {
@@ -241,7 +247,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         yield queued.batch;
       }
     } catch (error) {
-      // Swallow the error if the application has closed the watch, or has closed the client while the watch was open.
+      // Swallow the error if the application has closed the watch, or has closed the client while the watch
+      // was open.
       const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#wasClientClosed;
       if (!this.#closed.signal.aborted && !isClosed) throw error;
     } finally {

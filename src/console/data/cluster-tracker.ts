@@ -1,4 +1,6 @@
-/** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
+/**
+ * Keeps the latest status of each member, from which `src/health` derives the findings that the page shows.
+ */
 
 import { isConnectedTo, type MemberStatus, type NodeStatus } from '../../admin/status.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
@@ -6,8 +8,9 @@ import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/re
 import { compareLineage, type Lineage } from '../../wire/names/lineage.ts';
 
 /**
- * Why the page has no status from a node. `unreachable`: the connection fails. `late`: the node does not respond in time.
- * `rejecting`: the node responds, but rejects the page's request. `locked`: the node requires a valid access token.
+ * Why the page has no status from a node. `unreachable`: the connection fails. `late`: the node does not
+ * respond in time. `rejecting`: the node responds, but rejects the page's request. `locked`: the node
+ * requires a valid access token.
  */
 export type PollFailure = 'unreachable' | 'late' | 'rejecting' | 'locked';
 
@@ -61,7 +64,9 @@ interface ReceivedStatus {
 
 export class ClusterTracker {
   readonly #polls = new Map<string, PollState>();
-  /** The ID of the home node, which served the page; null until that node has responded to a status request. */
+  /**
+   * The ID of the home node, which served the page; null until that node has responded to a status request.
+   */
   #home: string | null = null;
   /** The cluster that the page shows: that of the home node, or a recovered cluster of it. */
   #followed: Lineage = { clusterId: null, originalClusters: [] };
@@ -129,8 +134,9 @@ export class ClusterTracker {
   }
 
   /**
-   * Whether the leader that is shown still runs, and not all nodes have reported the next one yet. The nodes are not
-   * polled at the same instant, and a mix of statuses from before and after a transfer would look like a fault.
+   * Whether the leader that is shown still runs, and not all nodes have reported the next one yet. The nodes
+   * are not polled at the same instant, and a mix of statuses from before and after a transfer would look
+   * like a fault.
    */
   #isTransferInProgress(now: number): boolean {
     if (this.#held === null || now - this.#held.since >= LEADER_CHANGE_GRACE_MS) return false;
@@ -160,8 +166,8 @@ export class ClusterTracker {
   }
 
   /**
-   * Records a failed status request. `id` is null if the request went to the node that served the page and that node's
-   * ID is not known yet.
+   * Records a failed status request. `id` is null if the request went to the node that served the page and
+   * that node's ID is not known yet.
    */
   recordFailure(id: string | null, failure: PollFailure, now: number, otherClusterId?: string): void {
     if (id === null) {
@@ -178,8 +184,8 @@ export class ClusterTracker {
   }
 
   /**
-   * The IDs and addresses of the nodes to poll. Excludes the node that served the page, which is polled at the page's
-   * own URL.
+   * The IDs and addresses of the nodes to poll. Excludes the node that served the page, which is polled at
+   * the page's own URL.
    */
   get addresses(): ReadonlyMap<string, string> {
     const known = this.members.filter(({ id, address }) => address !== '' && id !== this.#home);
@@ -221,7 +227,10 @@ export class ClusterTracker {
     ]);
   }
 
-  /** The member list that the responding nodes report. If no node responds, their last reports are used instead. */
+  /**
+   * The member list that the responding nodes report. If no node responds, their last reports are used
+   * instead.
+   */
   get #currentMembers(): Readonly<NodeStatus['members']> {
     const recordStatus = [...this.#polls].filter(([, { report }]) => report !== null);
     const present = recordStatus.filter(([, { failure }]) => failure === null);
@@ -257,11 +266,13 @@ export class ClusterTracker {
     return { id, role, zone, address, report, since, condition: conditionOf() };
 
     function conditionOf(): MemberView['condition'] {
-      // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.
+      // After a single failed poll, treat the node as busy rather than down if other nodes are still
+      // connected to it.
       const isBusy = misses === 1 && isConnected && otherClusterId === undefined;
       if ((failure === null || isBusy) && report !== null) return 'responding';
       if (failure === null && address !== '') return 'unknown';
-      // A node that does not respond, or has no known address, counts as running if another node is in contact with it.
+      // A node that does not respond, or has no known address, counts as running if another node is in
+      // contact with it.
       return isConnected || isRejected || isRejectionByNode(failure) ? 'hidden' : 'down';
     }
   }

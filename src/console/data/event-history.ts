@@ -1,8 +1,12 @@
-/** Caches the recent events and load samples of all nodes in memory, so that the page fetches only new data. */
+/**
+ * Caches the recent events and load samples of all nodes in memory, so that the page fetches only new data.
+ */
 import type { EventsReport, LoadSample, NodeEvent } from './events-report.ts';
 import { PartitionHistory } from './partition-history.ts';
 
-/** How long load samples are kept: slightly more than five minutes, the longest period that the charts show. */
+/**
+ * How long load samples are kept: slightly more than five minutes, the longest period that the charts show.
+ */
 const RETENTION_MS = 310_000;
 const MAX_EVENTS = 1_000;
 
@@ -19,14 +23,17 @@ export class EventHistory {
   #bucketsMs: readonly number[] = [];
   #knownSince = Number.POSITIVE_INFINITY;
 
-  /** Returns the `sinceMs` parameter for the next request to this node: the node's uptime at its previous response. */
+  /**
+   * Returns the `sinceMs` parameter for the next request to this node: the node's uptime at its previous
+   * response.
+   */
   sinceMs(node: string): number {
     return this.#sources.get(node)?.sinceMs ?? 0;
   }
 
   /**
-   * Stores a node's report. If the node has restarted since its previous report, stores nothing and returns false; the
-   * caller must then fetch the node's events again from the beginning.
+   * Stores a node's report. If the node has restarted since its previous report, stores nothing and returns
+   * false; the caller must then fetch the node's events again from the beginning.
    */
   add(node: string, report: EventsReport, now: number): boolean {
     const { startedWithin, uptimeMs, events, load, bucketsMs } = report;
@@ -53,8 +60,8 @@ export class EventHistory {
   }
 
   /**
-   * The time at which the known history begins: the earliest start time of any node. It is Infinity until a node has
-   * responded.
+   * The time at which the known history begins: the earliest start time of any node. It is Infinity until a
+   * node has responded.
    */
   get knownSince(): number {
     return this.#knownSince;

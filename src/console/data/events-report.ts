@@ -2,13 +2,19 @@
 import type { EventsResponse } from '../../admin/activity.ts';
 
 export interface EventsReport {
-  /** Lower and upper bound of the node's start time. The bounds differ by the round-trip time of the request. */
+  /**
+   * Lower and upper bound of the node's start time. The bounds differ by the round-trip time of the request.
+   */
   readonly startedWithin: readonly [number, number];
-  /** The node's uptime when it responded. The next request passes it as `sinceMs` to get only newer events. */
+  /**
+   * The node's uptime when it responded. The next request passes it as `sinceMs` to get only newer events.
+   */
   readonly uptimeMs: number;
   readonly events: readonly NodeEvent[];
   readonly load: readonly LoadSample[];
-  /** The upper bounds of the latency buckets in each sample, in milliseconds. The last bucket has no bound. */
+  /**
+   * The upper bounds of the latency buckets in each sample, in milliseconds. The last bucket has no bound.
+   */
   readonly bucketsMs: readonly number[];
 }
 

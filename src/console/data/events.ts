@@ -1,6 +1,7 @@
 /**
- * Combines the events of all nodes into one list. An event that several nodes report is listed once. That a node misses
- * its leader is only its view: the list says that the leader was lost if that has ended the leader's term.
+ * Combines the events of all nodes into one list. An event that several nodes report is listed once. That a
+ * node misses its leader is only its view: the list says that the leader was lost if that has ended the
+ * leader's term.
  */
 import { leaderlessDurationMs, SAME_EVENT_WINDOW_MS } from '../../health/leaderless.ts';
 import type { NodeEvent } from './events-report.ts';
@@ -46,7 +47,9 @@ function termOf({ about }: NodeEvent): number {
   return Number(about['term'] ?? 0);
 }
 
-/** Removes the reports of nodes that missed their leader and found it again: nothing happened to that leader. */
+/**
+ * Removes the reports of nodes that missed their leader and found it again: nothing happened to that leader.
+ */
 function withoutRegainedLeaders(events: readonly NodeEvent[]): readonly NodeEvent[] {
   const regained = events.filter((event) => kindOf(event) === 'leader-regained');
   const isOver = (loss: NodeEvent): boolean =>
@@ -64,7 +67,9 @@ function groupingKeyOf({ message, about }: NodeEvent): string {
   return `${String(event)} ${isOfTerm ? String(term) : `${message} ${String(peer)}`}`;
 }
 
-/** Whether these reports of a missing leader are the last ones before an election that no transfer has caused. */
+/**
+ * Whether these reports of a missing leader are the last ones before an election that no transfer has caused.
+ */
 function hasEndedTerm(
   first: NodeEvent,
   reports: readonly NodeEvent[],

@@ -41,15 +41,18 @@ export class HealthMonitor {
     };
   }
 
-  /** Returns where to send an action: to a node that the browser reaches, and that leads or is connected to the leader. */
+  /**
+   * Returns where to send an action: to a node that the browser reaches, and that leads or is connected to
+   * the leader.
+   */
   addressForActions(): string {
     return this.#via.get(this.cluster.report.leader ?? this.cluster.responding[0] ?? '') ?? ORIGIN_NODE;
   }
 
   /**
-   * Reads a report of a member, which the node that served the page relays; null stands for that node. The browser tries
-   * the member's own address only if that fails or is slow. So the page outlives its node, and sees both sides of a
-   * partition.
+   * Reads a report of a member, which the node that served the page relays; null stands for that node. The
+   * browser tries the member's own address only if that fails or is slow. So the page outlives its node, and
+   * sees both sides of a partition.
    */
   async read<Name extends 'status' | 'events' | 'clients' | 'ages'>(
     id: string | null,
@@ -83,7 +86,8 @@ export class HealthMonitor {
     const ids = [null, ...this.cluster.addresses.keys()].filter((id) => !this.#inFlight.has(id));
     for (const id of ids) this.#inFlight.add(id);
     const polls = ids.map((id) => this.#pollNode(id).finally(() => this.#inFlight.delete(id)));
-    // Draw the responses together: a new status beside one from the previous round would look like replication lag.
+    // Draw the responses together: a new status beside one from the previous round would look like
+    // replication lag.
     const drawAnyway = sleep(globalTimers, POLL_INTERVAL_MS / 2);
     void Promise.race([Promise.all(polls), drawAnyway]).then(() => this.#changed?.());
   }
@@ -102,7 +106,8 @@ export class HealthMonitor {
     else cluster.recordStatus(id, report, now, period);
     // The first response names the other nodes, so poll them immediately.
     if (formerHome === null) this.#pollAll();
-    // A load balancer has chosen another node, which this round polls by its ID anyway. The former one is still missing.
+    // A load balancer has chosen another node, which this round polls by its ID anyway. The former one is
+    // still missing.
     else if (id === null && formerHome !== report.id) return await this.#pollNode(formerHome);
     if (cluster.isOtherCluster(report) || report.id !== (id ?? report.id)) return;
     this.#via.set(report.id, via);

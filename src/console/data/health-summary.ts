@@ -53,13 +53,17 @@ export function summarizeHealth({
   const health = diagnose(report);
   const { findings, zones, leader, failureTolerance } = health;
   const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersLabel(report));
-  // A node that was partitioned or restarted has learned of the leader late, so the longest time is the true one.
+  // A node that was partitioned or restarted has learned of the leader late, so the longest time is the true
+  // one.
   const uptimes = nodes.map(({ status }) => (status?.term === term ? status.leaderUptimeMs : -1));
   const leaderUptimeMs = uptimes.some((ms) => ms >= 0) ? Math.max(...uptimes) : null;
   return { findings, zones, leader, failureTolerance, term, leaderUptimeMs, tone: toneOf(health), headline };
 }
 
-/** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */
+/**
+ * Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never
+ * `good`.
+ */
 function toneOf({ findings: [worst], size, needed, failureTolerance }: ClusterHealth): StatusTone {
   const tone = worst === undefined ? 'good' : TONES[FINDING_CAUSES[worst.cause].level];
   return tone === 'good' && (failureTolerance === 0 || failureTolerance !== size - needed) ? 'warn' : tone;

@@ -12,23 +12,27 @@ export interface LeaderPeriod {
 }
 
 /**
- * If nodes report the loss of their leader less than this far apart, the reports are attributed to the same failure.
+ * If nodes report the loss of their leader less than this far apart, the reports are attributed to the same
+ * failure.
  */
 const SAME_CAUSE_MS = 2_000;
 
 interface OpenLeaderPeriod {
   readonly leader: string;
   from: number;
-  /** Maps each node to the time when it lost contact with this leader. The entry is deleted if the contact returns. */
+  /**
+   * Maps each node to the time when it lost contact with this leader. The entry is deleted if the contact
+   * returns.
+   */
   readonly lostAt: Map<string, number>;
   /** When the leader began to transfer its leadership; null if it did not. */
   transferredAt: number | null;
 }
 
 /**
- * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses contact with the
- * leader. A period begins with the first report of its leader. It ends when the leader starts a transfer, or when the
- * followers lose contact just before the next election.
+ * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses contact
+ * with the leader. A period begins with the first report of its leader. It ends when the leader starts a
+ * transfer, or when the followers lose contact just before the next election.
  *
  * In this example, n3 was isolated long before the election, so its report does not end the period:
  *
@@ -69,7 +73,10 @@ export function toLeaderPeriods(
   });
 }
 
-/** Returns when a period of leadership ended. `next` is when the next leader took over; null if there is none yet. */
+/**
+ * Returns when a period of leadership ended. `next` is when the next leader took over; null if there is none
+ * yet.
+ */
 function periodEndOf({ lostAt, transferredAt }: OpenLeaderPeriod, next: number | null): number | null {
   if (transferredAt !== null) return Math.min(transferredAt, next ?? transferredAt);
   const losses = [...lostAt.values()].filter((at) => next === null || at <= next).toSorted((a, b) => b - a);

@@ -8,8 +8,8 @@ export interface LoadSeries {
   readonly writes: readonly number[];
   readonly errors: readonly number[];
   /**
-   * The median latency of each time step, in milliseconds; null for a step without requests. `p99` is the same for the
-   * 99th percentile.
+   * The median latency of each time step, in milliseconds; null for a step without requests. `p99` is the
+   * same for the 99th percentile.
    */
   readonly p50: readonly (number | null)[];
   readonly p99: readonly (number | null)[];
@@ -48,7 +48,10 @@ export function toLoadSeries(
   };
 }
 
-/** Returns the fraction of a sample's interval that lies in the given time step. A sample may span several steps. */
+/**
+ * Returns the fraction of a sample's interval that lies in the given time step. A sample may span several
+ * steps.
+ */
 function overlapFraction({ from, to }: LoadSample, start: number, stepMs: number): number {
   const within = Math.min(to, start + stepMs) - Math.max(from, start);
   return within / Math.max(1, to - from);
@@ -64,7 +67,10 @@ function sum(counts: readonly number[]): number {
   return counts.reduce((all, each) => all + each, 0);
 }
 
-/** Returns the upper bound of the histogram bucket that contains the quantile `part`; Infinity for the last bucket. */
+/**
+ * Returns the upper bound of the histogram bucket that contains the quantile `part`; Infinity for the last
+ * bucket.
+ */
 export function quantile(
   counts: readonly number[],
   part: number,

@@ -17,8 +17,8 @@ export type PollResult<Name extends RouteName> =
 export const ORIGIN_NODE = 'this node';
 
 /**
- * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a host is
- * down.
+ * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a
+ * host is down.
  */
 const TIMEOUT_MS = 3_000;
 /** Error codes that mean that the login does not suffice. */
@@ -34,8 +34,8 @@ export class NodeHttpClient {
   readonly #onRejected: () => void;
 
   /**
-   * The login is kept only in memory, and lost when the page is closed. `onRejected` is called when the node that served
-   * the page does not accept it.
+   * The login is kept only in memory, and lost when the page is closed. `onRejected` is called when the node
+   * that served the page does not accept it.
    */
   constructor(login: LoginCredentials | null, onRejected: () => void = () => {}) {
     this.admin = new AdminClient({ send: createRequestSender(login) });
@@ -88,11 +88,12 @@ function statusOf({ type, status }: Response): number {
 }
 
 /**
- * Returns why a WebSocket cannot get through to the node that served the page. Returns null if it can, or if nothing
- * responds at all.
+ * Returns why a WebSocket cannot get through to the node that served the page. Returns null if it can, or if
+ * nothing responds at all.
  *
- * A browser hides the response to a failed handshake. A POST carries the same `Origin` and `Host`, so it is rejected for
- * the same reason, and its response is readable. A node that accepts both headers responds to the probe with 401.
+ * A browser hides the response to a failed handshake. A POST carries the same `Origin` and `Host`, so it is
+ * rejected for the same reason, and its response is readable. A node that accepts both headers responds to
+ * the probe with 401.
  */
 export async function findConnectionProblem(): Promise<string | null> {
   const url = urlOf(ORIGIN_NODE, TLS_PROBE_TARGET);
@@ -125,8 +126,8 @@ async function* piecesOf({ body }: Response): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Whether the node responds at all. A browser reports a CORS rejection and a network failure as the same error, so this
- * sends a `no-cors` request, which fails only in the second case.
+ * Whether the node responds at all. A browser reports a CORS rejection and a network failure as the same
+ * error, so this sends a `no-cors` request, which fails only in the second case.
  */
 async function isReachable(node: string): Promise<boolean> {
   try {
@@ -143,8 +144,8 @@ async function isReachable(node: string): Promise<boolean> {
 
 /**
  * Returns the URL of a path on a node. The node that served the page is reached at
- * the page's own URL, because the browser may reach it only through a tunnel. Other nodes are reached at their address,
- * with the page's protocol (HTTP or HTTPS).
+ * the page's own URL, because the browser may reach it only through a tunnel. Other nodes are reached at
+ * their address, with the page's protocol (HTTP or HTTPS).
  */
 function urlOf(node: string, path: string): string {
   return node === ORIGIN_NODE

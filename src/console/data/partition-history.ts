@@ -1,6 +1,7 @@
 /**
- * Reconstructs network partitions from the nodes' events, so that a page that was hidden or opened later shows them too.
- * Two nodes were partitioned while each of them missed its connection to the other. A dead or paused node misses nothing.
+ * Reconstructs network partitions from the nodes' events, so that a page that was hidden or opened later
+ * shows them too. Two nodes were partitioned while each of them missed its connection to the other. A dead or
+ * paused node misses nothing.
  */
 import { RECONNECT_GRACE_MS } from '../../health/links.ts';
 import type { NodeEvent } from './events-report.ts';

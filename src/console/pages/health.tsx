@@ -1,4 +1,6 @@
-/** The first page: the health of the cluster, its last minutes, and the buttons for a transfer and a backup. */
+/**
+ * The first page: the health of the cluster, its last minutes, and the buttons for a transfer and a backup.
+ */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 

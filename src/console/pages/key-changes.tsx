@@ -1,4 +1,7 @@
-/** The latest changes below a prefix. They lead to keys that were deleted, or whose names the user does not know. */
+/**
+ * The latest changes below a prefix. They lead to keys that were deleted, or whose names the user does not
+ * know.
+ */
 import type { VNode } from 'preact';
 
 import { formatCount } from '../data/format.ts';

@@ -96,7 +96,10 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   );
 }
 
-/** Asks before another address or a reload discards a changed value. Returns a function that removes the prompt. */
+/**
+ * Asks before another address or a reload discards a changed value. Returns a function that removes the
+ * prompt.
+ */
 function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => void {
   const { ask } = useFeedback();
   const { href } = location;

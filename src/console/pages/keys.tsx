@@ -135,7 +135,10 @@ function moveFocus(event: KeyboardEvent): void {
   event.preventDefault();
 }
 
-/** One page of a directory. The next page of an inner directory makes that directory the root, so that it has an address. */
+/**
+ * One page of a directory. The next page of an inner directory makes that directory the root, so that it has
+ * an address.
+ */
 function Directory({ prefix, params }: Props & { readonly prefix: string }): VNode {
   const { db } = useSession();
   const isRoot = prefix === (params['prefix'] ?? '');

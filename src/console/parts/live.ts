@@ -14,7 +14,10 @@ export function useSession(): ConsoleSession {
   return session;
 }
 
-/** The latest result, and the error of the latest attempt. Both are missing until the first attempt has finished. */
+/**
+ * The latest result, and the error of the latest attempt. Both are missing until the first attempt has
+ * finished.
+ */
 export interface LiveQueryResult<T> {
   readonly value?: T;
   readonly error?: unknown;
@@ -25,7 +28,10 @@ type Trigger = { readonly watch: string | Range } | 'poll';
 
 const POLL_MS = 2_000;
 const MIN_PAUSE_MS = 300;
-/** After a load, a view pauses this many times as long as the load took. That bounds its share of a node's time. */
+/**
+ * After a load, a view pauses this many times as long as the load took. That bounds its share of a node's
+ * time.
+ */
 const PAUSE_FACTOR = 4;
 
 /** Loads a value now and after each trigger. `inputs` are the values that `load` and `trigger` depend on. */
@@ -83,8 +89,8 @@ async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal:
 }
 
 /**
- * Starts a watch that ends at its first change, so that a busy range does not flood the page. Where no watch is
- * possible, as without a leader, `changed` resolves after a pause.
+ * Starts a watch that ends at its first change, so that a busy range does not flood the page. Where no watch
+ * is possible, as without a leader, `changed` resolves after a pause.
  */
 async function nextChange(
   db: Db,

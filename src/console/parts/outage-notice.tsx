@@ -5,8 +5,8 @@ import { useLiveQuery, useSession } from './live.ts';
 import { EscapedName } from './text.tsx';
 
 /**
- * Says why the page's client has no service. The health page describes the state of the cluster itself, so with
- * `showsHealth` only a problem between the browser and the node is shown.
+ * Says why the page's client has no service. The health page describes the state of the cluster itself, so
+ * with `showsHealth` only a problem between the browser and the node is shown.
  */
 export function OutageNotice({ showsHealth }: { readonly showsHealth: boolean }): VNode | null {
   const { db } = useSession();

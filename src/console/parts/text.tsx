@@ -1,7 +1,9 @@
 /** Shows text that comes from clients. Such text may try to look like other text, or be very long. */
 import type { VNode } from 'preact';
 
-/** Control characters, those that are invisible or change the direction of text, and bytes that are not UTF-8. */
+/**
+ * Control characters, those that are invisible or change the direction of text, and bytes that are not UTF-8.
+ */
 const INVISIBLE = String.raw`[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]+`;
 const HIDDEN = new RegExp(`(${INVISIBLE})`, 'u');
 /** In a name, also the spaces at its ends, and those that only look like a plain space. */

@@ -3,7 +3,10 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatDuration } from '../data/format.ts';
 import { useSession } from './live.ts';
 
-/** Returns in words when each revision was created. It asks all nodes, because one that has restarted knows less. */
+/**
+ * Returns in words when each revision was created. It asks all nodes, because one that has restarted knows
+ * less.
+ */
 export function useRevisionTimes(revisions: readonly number[]): readonly string[] {
   const { health } = useSession();
   const ids = health.cluster.responding;

@@ -24,12 +24,17 @@ export interface ListingStart {
 type Store = Pick<Db, 'scan'>;
 
 const PAGE_ITEMS = 100;
-/** The keys that are read after a jump over a directory, because the next directory is probably large, too. */
+/**
+ * The keys that are read after a jump over a directory, because the next directory is probably large, too.
+ */
 const KEYS_AFTER_JUMP = 8;
 /** The keys that one search looks at. */
 export const MAX_SEARCHED_KEYS = 200_000;
 
-/** Returns one page of the keys and directories directly below a prefix. It jumps over the contents of directories. */
+/**
+ * Returns one page of the keys and directories directly below a prefix. It jumps over the contents of
+ * directories.
+ */
 export async function listDirectory(
   store: Store,
   { prefix, from }: ListingStart,

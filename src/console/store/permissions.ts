@@ -89,7 +89,8 @@ function toPart({ start, end }: Permission): ReadableScope {
   if (owner?.kind === 'queue' && first.includes('#')) {
     return { label: owner.name, link: linkTo('queues', { queue: owner.name }) };
   }
-  // The permission to one lock does not cover the names that begin with its name, so only its keys can be listed.
+  // The permission to one lock does not cover the names that begin with its name, so only its keys can be
+  // listed.
   if (owner === null || first.includes('#')) {
     return { label: owner?.name ?? `${first}*`, link: linkTo('keys', { prefix: first }) };
   }

@@ -28,8 +28,8 @@ const MAX_CHANGES = 100;
 const PROGRESS_MS = 100;
 
 /**
- * `until` is the last revision to look at; 0 means the current one. Most revisions may belong to other keys, so this
- * goes back in growing steps, and takes a smaller one where a step has too many writes.
+ * `until` is the last revision to look at; 0 means the current one. Most revisions may belong to other keys,
+ * so this goes back in growing steps, and takes a smaller one where a step has too many writes.
  */
 export async function readRecentChanges(
   db: Db,

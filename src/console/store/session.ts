@@ -14,7 +14,10 @@ export interface ConsoleSession {
   readonly health: HealthMonitor;
 }
 
-/** Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a revocation. */
+/**
+ * Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a
+ * revocation.
+ */
 export async function openSession(
   login: LoginCredentials | null,
   onEnded: () => void,
@@ -27,7 +30,8 @@ export async function openSession(
   );
   if (first.isRejected) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
-  // A proxy may serve the page under a path prefix. Characters such as `,` and `@` have a meaning in the SDK's URL.
+  // A proxy may serve the page under a path prefix. Characters such as `,` and `@` have a meaning in the
+  // SDK's URL.
   const prefix = new URL('.', document.baseURI).pathname.replaceAll(/[^\w/.~%:+-]/gu, percentEncode);
   const url = `${scheme}://${location.hostname}:${location.port || port}${prefix}`;
   const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
@@ -42,7 +46,10 @@ function percentEncode(character: string): string {
   return `%${character.charCodeAt(0).toString(16)}`;
 }
 
-/** Returns the options of a read of keys. While the cluster has no leader, one node responds from its own state. */
+/**
+ * Returns the options of a read of keys. While the cluster has no leader, one node responds from its own
+ * state.
+ */
 export function readOptions(db: Db, signal: AbortSignal): ReadOptions {
   return { signal, level: db.status().available ? 'linearizable' : 'local' };
 }

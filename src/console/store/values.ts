@@ -37,8 +37,8 @@ export function isJson(text: string): boolean {
 }
 
 /**
- * Indents valid JSON, and stops soon after `limit` characters. It changes only white space: parsing and printing would
- * round large numbers, drop repeated fields and reorder others.
+ * Indents valid JSON, and stops soon after `limit` characters. It changes only white space: parsing and
+ * printing would round large numbers, drop repeated fields and reorder others.
  */
 function formatJson(json: string, limit: number): string {
   let text = '';

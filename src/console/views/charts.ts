@@ -1,4 +1,7 @@
-/** Charts of request rate, error rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
+/**
+ * Charts of request rate, error rate and latency. Dragging over a chart zooms in, and a double click resets
+ * the zoom.
+ */
 import uPlot from 'uplot';
 
 import { formatMilliseconds, formatRate, roundUpToAxisLimit } from '../data/format.ts';
@@ -7,7 +10,9 @@ import type { TimelineData, TimeSpan } from './timeline-view.tsx';
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */
 const CURSOR = 'past';
-/** While the cursor is outside the chart, the legend shows the average of the last `NOW_STEPS` data points. */
+/**
+ * While the cursor is outside the chart, the legend shows the average of the last `NOW_STEPS` data points.
+ */
 const NOW_STEPS = 5;
 /** The range of the logarithmic latency axis, in milliseconds. */
 const LATENCY_MS = [1, 10_000] as const;
@@ -74,7 +79,8 @@ export class Charts {
       const lines = [rates, [errorsPerSecond], drawn][index] ?? [];
       chart.batch(() => {
         chart.setData([seconds, ...lines.map((line) => [...line])], false);
-        // Reset the legend. New data shifts the chart under a stationary cursor, so the legend would be stale.
+        // Reset the legend. New data shifts the chart under a stationary cursor, so the legend would be
+        // stale.
         chart.setLegend({ idxs: [] }, false);
         chart.setScale('x', { min: toEpochSeconds(shown.from), max: toEpochSeconds(shown.to) });
       });
@@ -178,7 +184,10 @@ function formatClockTime(second: number): string {
   return new Date(1_000 * second).toLocaleTimeString();
 }
 
-/** Returns a getter for a CSS color variable. The value is not cached, because it changes with light and dark mode. */
+/**
+ * Returns a getter for a CSS color variable. The value is not cached, because it changes with light and dark
+ * mode.
+ */
 function cssColorGetter(name: string): () => string {
   return () => getComputedStyle(document.documentElement).getPropertyValue(name);
 }

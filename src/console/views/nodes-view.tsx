@@ -90,7 +90,10 @@ function figuresOf({ role }: MemberView, status: NodeStatus, cluster: ClusterRep
   ];
 }
 
-/** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */
+/**
+ * Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other
+ * cases.
+ */
 function uptimeText({ role, condition, since, report }: MemberView, now: number): string {
   if (condition === 'down') return isStableRole(role) ? `for ${formatDuration(now - since)}` : '';
   return condition === 'responding' && report !== null ? `up ${formatDuration(report.uptimeMs)}` : '';

@@ -1,4 +1,6 @@
-/** Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events. */
+/**
+ * Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events.
+ */
 
 import type { VNode } from 'preact';
 
@@ -12,8 +14,8 @@ import type { PartitionPeriod } from '../data/partition-history.ts';
 
 const STEPS = 150;
 /**
- * The time axis ends this many milliseconds before now, because newer data is incomplete. A node reports each second's
- * requests only after that second is over, and the page polls only once a second.
+ * The time axis ends this many milliseconds before now, because newer data is incomplete. A node reports each
+ * second's requests only after that second is over, and the page polls only once a second.
  */
 const AXIS_LAG_MS = 3_000;
 
@@ -23,7 +25,10 @@ export interface TimeSpan {
 }
 
 const MINUTE = 60_000;
-/** The possible lengths of the time axis, in minutes. The shorter ones are used for a cluster that has just started. */
+/**
+ * The possible lengths of the time axis, in minutes. The shorter ones are used for a cluster that has just
+ * started.
+ */
 const WINDOW_MINUTES = [1, 2, 5] as const;
 
 /** Returns the length of the time axis in minutes. `knownSince` is the earliest start time of any node. */
@@ -36,7 +41,10 @@ type SeriesValues = readonly (number | null)[];
 /** The data of the charts. Times are `performance.now()` times, in milliseconds. */
 export interface TimelineData {
   readonly span: TimeSpan;
-  /** The end time of each time step. Each series in `rates` and `latencies` has one value, or null, for each step. */
+  /**
+   * The end time of each time step. Each series in `rates` and `latencies` has one value, or null, for each
+   * step.
+   */
   readonly times: readonly number[];
   /** Two series: reads per second and writes per second. */
   readonly rates: readonly SeriesValues[];
@@ -108,7 +116,9 @@ export function LeaderTimeline({ periods, partitions, now, span }: LeadersProps)
   );
 }
 
-/** Returns one bar of the leader timeline; null if its span lies outside the visible part of the time axis. */
+/**
+ * Returns one bar of the leader timeline; null if its span lies outside the visible part of the time axis.
+ */
 function timelineBar(
   kind: string,
   { from, to }: TimeSpan,

@@ -13,24 +13,31 @@ import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
 import { RECORD_OVERHEAD_BYTES, toKeyValue } from './kv/key-ranges.ts';
 import type { StreamFailure } from './stream-failure.ts';
 
-/** The flow-control window of a watch: how many bytes of events the node may send that the client has not read yet. */
+/**
+ * The flow-control window of a watch: how many bytes of events the node may send that the client has not read
+ * yet.
+ */
 const WINDOW_BYTES = 512 * 1024;
 /** The most past revisions in one response, as in etcd. */
 const MAX_BATCH_REVISIONS = 1_000;
 /**
- * Past events are collected only while all calls of the client hold less memory than this, which is also the size
- * above which etcd divides a response into fragments.
+ * Past events are collected only while all calls of the client hold less memory than this, which is also the
+ * size above which etcd divides a response into fragments.
  */
 const MAX_BATCH_BYTES = 1_536 * 1024;
 /**
- * The `watch_id` of a response that rejects a new watch, or that reports progress for all watches of a stream.
+ * The `watch_id` of a response that rejects a new watch, or that reports progress for all watches of a
+ * stream.
  */
 export const NO_WATCH = -1n;
 
 /** The interface through which a watch uses its gRPC stream, which it may share with other watches. */
 export interface WatchResponseStream {
   readonly call: CallContext;
-  /** Sends a response with `revision` in its header. Resolves when it has been written to the client. Never rejects. */
+  /**
+   * Sends a response with `revision` in its header. Resolves when it has been written to the client. Never
+   * rejects.
+   */
   send(revision: number, response: PartialMessage<WatchResponse>): Promise<void>;
   /** Fails the whole stream. The client then creates its watches again on another node. */
   readonly failure: StreamFailure;
@@ -39,17 +46,20 @@ export interface WatchResponseStream {
 }
 
 /**
- * One watch in a `Watch.Watch` stream. After a reconnect, a client resumes from the revision in the last response
- * header that it received. A header's revision must therefore never be ahead of the events that were sent.
+ * One watch in a `Watch.Watch` stream. After a reconnect, a client resumes from the revision in the last
+ * response header that it received. A header's revision must therefore never be ahead of the events that were
+ * sent.
  *
- * A watch from a past revision gets its events in batches until it has caught up, and then one response for each
- * revision.
+ * A watch from a past revision gets its events in batches until it has caught up, and then one response for
+ * each revision.
  */
 export class ActiveWatch {
   readonly id: bigint;
   readonly #request: WatchCreateRequest;
   readonly #stream: WatchResponseStream;
-  /** The id of this watch on the connection to the node. It is separate from `id`, which the etcd client sees. */
+  /**
+   * The id of this watch on the connection to the node. It is separate from `id`, which the etcd client sees.
+   */
   #nodeWatchId = 0;
   #onCreated: (() => void) | null = null;
   #revision = 0;
@@ -59,12 +69,13 @@ export class ActiveWatch {
   /** The number of whole revisions in `#parts`; null once the watch has caught up. */
   #batchedRevisions: number | null = null;
   /**
-   * Callbacks that resolve the pending `waitUntilCaughtUp` calls. They run when the node reports progress or the watch
-   * ends.
+   * Callbacks that resolve the pending `waitUntilCaughtUp` calls. They run when the node reports progress or
+   * the watch ends.
    */
   #progressWaiters: (() => void)[] = [];
   /**
-   * Bytes of consumed events that have not been reported to the node yet. A report lets the node send that much more.
+   * Bytes of consumed events that have not been reported to the node yet. A report lets the node send that
+   * much more.
    */
   #consumedBytes = 0;
   /** The events for the next response: a batch of past revisions, or the first events of a large revision. */
@@ -83,8 +94,8 @@ export class ActiveWatch {
   }
 
   /**
-   * Whether the watch starts after this revision. It must not be told of progress up to that revision, because its
-   * client would resume from there and get events from before the start.
+   * Whether the watch starts after this revision. It must not be told of progress up to that revision,
+   * because its client would resume from there and get events from before the start.
    */
   startsAfter(revision: number): boolean {
     return this.#request.start_revision > revision;
@@ -115,8 +126,8 @@ export class ActiveWatch {
   }
 
   /**
-   * Creates the watch on the node. `now` is the store's current revision. Resolves when the `created` response, or a
-   * rejection, is queued for the client.
+   * Creates the watch on the node. `now` is the store's current revision. Resolves when the `created`
+   * response, or a rejection, is queued for the client.
    */
   async open(range: KeyRange, now: number): Promise<void> {
     const {
@@ -203,8 +214,8 @@ export class ActiveWatch {
       }
       this.#batchedRevisions += 1;
     }
-    // Events that are kept count as consumed immediately. Otherwise the flow-control window could fill up, and the node
-    // would never send the rest.
+    // Events that are kept count as consumed immediately. Otherwise the flow-control window could fill up,
+    // and the node would never send the rest.
     this.#release.push(link.reserveRequestBytes(heldBytes));
     this.#recordConsumedBytes(bytes);
   }
@@ -217,8 +228,8 @@ export class ActiveWatch {
   }
 
   /**
-   * Sends the collected events, which end with a whole revision. Fragments are queued together, because etcd's Go
-   * client drops a response for another watch that arrives between them.
+   * Sends the collected events, which end with a whole revision. Fragments are queued together, because
+   * etcd's Go client drops a response for another watch that arrives between them.
    */
   async #sendParts(as: 'fragments' | 'one response'): Promise<void> {
     const parts = as === 'fragments' || this.#parts.length === 1 ? this.#parts : [this.#parts.flat()];
@@ -236,8 +247,9 @@ export class ActiveWatch {
   }
 
   /**
-   * Records that `bytes` of events were consumed. Once half of the flow-control window is consumed, tells the node that
-   * it may send that much more. Most events are small, so a message for each event would be wasteful.
+   * Records that `bytes` of events were consumed. Once half of the flow-control window is consumed, tells the
+   * node that it may send that much more. Most events are small, so a message for each event would be
+   * wasteful.
    */
   #recordConsumedBytes(bytes: number): void {
     this.#consumedBytes += bytes;
@@ -251,7 +263,8 @@ export class ActiveWatch {
     this.#releaseParts();
     this.#resolveProgressWaiters();
     const { code, message: text } = toEtcdError(error);
-    // A login belongs to the stream. The clients for Go and Python would not report why a running watch was canceled.
+    // A login belongs to the stream. The clients for Go and Python would not report why a running watch was
+    // canceled.
     if (code === GRPC.UNAVAILABLE || code === GRPC.UNAUTHENTICATED) return this.#stream.failure.fail(error);
     this.#stream.removeWatch(this);
     // Format a permission error as Go's gRPC library does, because clients match on that exact text.
@@ -282,8 +295,8 @@ export function watchRejection(reason: string): PartialMessage<WatchResponse> {
 }
 
 /**
- * Converts etcd's event filters to Quorate's. As in etcd, unknown filters are ignored. If a request has both NOPUT
- * and NODELETE, `ActiveWatch` drops all events itself.
+ * Converts etcd's event filters to Quorate's. As in etcd, unknown filters are ignored. If a request has both
+ * NOPUT and NODELETE, `ActiveWatch` drops all events itself.
  */
 function toWatchFilter(filters: WatchCreateRequest['filters']): WatchFilter {
   if (filters.includes('NOPUT')) return 'deletes';

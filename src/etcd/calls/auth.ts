@@ -1,6 +1,7 @@
 /**
- * Implements etcd's `Auth` service over the replicated access rules (kv/access). etcd's permissions are the grants that
- * have keys, so these methods neither show nor change the permissions `observe`, `snapshot` and `all` of a role.
+ * Implements etcd's `Auth` service over the replicated access rules (kv/access). etcd's permissions are the
+ * grants that have keys, so these methods neither show nor change the permissions `observe`, `snapshot` and
+ * `all` of a role.
  */
 import { unescape } from 'node:querystring';
 
@@ -211,7 +212,10 @@ function toPermission({ permission, keys: { start, end } }: KeyGrant): schema.Pe
   };
 }
 
-/** Returns the name as the rules hold it. Rejects one that would be truncated, and so be confused with another. */
+/**
+ * Returns the name as the rules hold it. Rejects one that would be truncated, and so be confused with
+ * another.
+ */
 function newName(name: string, ifEmpty: 'userEmpty' | 'roleEmpty'): string {
   if (name === '') throw etcdError(ifEmpty);
   const encoded = percentEncode(name);
@@ -225,7 +229,8 @@ function oldName(name: string): string {
 }
 
 function sortedNames(encoded: Iterable<string>): readonly string[] {
-  // Latin-1 strings sort by their bytes, as etcd's names do. A name without an escape is ASCII, and needs no conversion.
+  // Latin-1 strings sort by their bytes, as etcd's names do. A name without an escape is ASCII, and needs no
+  // conversion.
   const names = Array.from(encoded, (name) =>
     name.includes('%') ? Buffer.from(unescape(name)).toString('latin1') : name,
   );

@@ -29,8 +29,8 @@ const ERROR_BY_REJECTION: Readonly<Record<MemberRejection, keyof typeof ETCD_ERR
 };
 
 /**
- * Lists the committed members. Many clients cannot ask for a linearizable list, so every list first tries to catch up
- * with the leader. Without a leader, such a client gets this node's own list.
+ * Lists the committed members. Many clients cannot ask for a linearizable list, so every list first tries to
+ * catch up with the leader. Without a leader, such a client gets this node's own list.
  */
 export async function listMembers(
   { linearizable }: MessageOf<typeof schema.MemberListRequest>,
@@ -47,7 +47,9 @@ export async function listMembers(
   return buildMembersResponse(call);
 }
 
-/** Adds a member without a name. It gets the name of the node that joins with the address of one of the URLs. */
+/**
+ * Adds a member without a name. It gets the name of the node that joins with the address of one of the URLs.
+ */
 export async function addMember(
   { peerURLs, isLearner }: MessageOf<typeof schema.MemberAddRequest>,
   call: CallContext,
@@ -109,7 +111,10 @@ function buildMembersResponse(call: CallContext): MembersResponseDraft {
   };
 }
 
-/** Checks the client's permission first. Then catches up, because the member may just have been added through another node. */
+/**
+ * Checks the client's permission first. Then catches up, because the member may just have been added through
+ * another node.
+ */
 async function requireMember(call: CallContext, id: bigint): Promise<EtcdMember> {
   call.actions().requireAdminPermission('members');
   await currentRevision(call);

@@ -84,8 +84,8 @@ export async function getLeader(
 }
 
 /**
- * Sends the value of the election's current winner, and again whenever the winner or its value changes. Runs until the
- * client cancels the call.
+ * Sends the value of the election's current winner, and again whenever the winner or its value changes. Runs
+ * until the client cancels the call.
  */
 export async function observe(
   requests: AsyncIterable<MessageOf<typeof schema.LeaderRequest>>,
@@ -98,8 +98,8 @@ export async function observe(
 }
 
 /**
- * Sends the value of the election's current (or next) winner and each update of that value. Resolves when the winner's
- * key is deleted.
+ * Sends the value of the election's current (or next) winner and each update of that value. Resolves when the
+ * winner's key is deleted.
  */
 async function observeCurrentLeader(
   name: Uint8Array,

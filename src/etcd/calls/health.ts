@@ -4,7 +4,10 @@ import { EtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageOf, PartialMessage } from '../protobuf/message.ts';
 import type { HealthCheckRequest, HealthCheckResponse } from '../schema/auth.ts';
 
-/** Reports whether the node is serving. Accepts only the empty service name, which in gRPC means the whole server. */
+/**
+ * Reports whether the node is serving. Accepts only the empty service name, which in gRPC means the whole
+ * server.
+ */
 export async function checkHealth(
   { service }: MessageOf<typeof HealthCheckRequest>,
   { node }: CallContext,

@@ -16,7 +16,8 @@ const MIN_TTL = 2;
 /** etcd's maximum TTL in seconds. A request for a longer TTL is rejected. */
 const MAX_TTL = 9_000_000_000;
 /**
- * Quorate's maximum TTL in seconds (34 years). A longer TTL is reduced to this, and the response has the reduced value.
+ * Quorate's maximum TTL in seconds (34 years). A longer TTL is reduced to this, and the response has the
+ * reduced value.
  */
 const MAX_QUORATE_TTL = Math.floor(2 ** 40 / 1_000);
 
@@ -41,8 +42,8 @@ export async function grantLease(
 }
 
 /**
- * Returns a random ID from 2^62 to 2^63 - 1. It must be unpredictable, because any writer who knows the ID of an empty
- * shared lease can revoke it, or attach a key that locks its owner out.
+ * Returns a random ID from 2^62 to 2^63 - 1. It must be unpredictable, because any writer who knows the ID of
+ * an empty shared lease can revoke it, or attach a key that locks its owner out.
  */
 function randomLeaseId({ node }: CallContext): bigint {
   return (1n << 62n) | BigInt.asUintN(62, Buffer.from(node.randomBytes(8)).readBigUInt64BE());
@@ -58,13 +59,14 @@ export async function revokeLease(
 }
 
 /**
- * Maximum number of concurrent renewals in one keep-alive stream. Renewals run concurrently so that a slow one does not
- * delay the others.
+ * Maximum number of concurrent renewals in one keep-alive stream. Renewals run concurrently so that a slow
+ * one does not delay the others.
  */
 const MAX_RENEWALS = 256;
 
 /**
- * Renews a lease for each request in the stream. If a renewal fails, the stream fails, and the client opens a new one.
+ * Renews a lease for each request in the stream. If a renewal fails, the stream fails, and the client opens a
+ * new one.
  */
 export async function keepAlive(
   requests: AsyncIterable<MessageOf<typeof schema.LeaseKeepAliveRequest>>,
@@ -97,7 +99,9 @@ export async function keepAlive(
   await Promise.race([receive(), failure.promise]);
 }
 
-/** Renews one lease. If the lease has expired or was revoked, the response has a TTL of 0 instead of an error. */
+/**
+ * Renews one lease. If the lease has expired or was revoked, the response has a TTL of 0 instead of an error.
+ */
 async function renewLease(
   { ID: id }: MessageOf<typeof schema.LeaseKeepAliveRequest>,
   call: CallContext,
@@ -120,8 +124,9 @@ async function renewLease(
 const MAX_RENEWAL_ATTEMPTS = 5;
 
 /**
- * Repeats a renewal that has found no leader or has lost it, until the call's timeout. etcd does so too, and applications
- * therefore take one failed renewal for the loss of their lock. A renewal that is applied twice does no harm.
+ * Repeats a renewal that has found no leader or has lost it, until the call's timeout. etcd does so too, and
+ * applications therefore take one failed renewal for the loss of their lock. A renewal that is applied twice
+ * does no harm.
  */
 async function repeatAtNextLeader<T>(
   call: CallContext,
@@ -174,8 +179,8 @@ function requireReadable(keys: readonly Bytes[] | null): readonly Bytes[] {
 }
 
 /**
- * Returns the keys of a lease that has more than one page of them; null if the lease has expired or was revoked meanwhile. A key that is
- * attached or deleted during the call may or may not be listed.
+ * Returns the keys of a lease that has more than one page of them; null if the lease has expired or was
+ * revoked meanwhile. A key that is attached or deleted during the call may or may not be listed.
  */
 async function readAllKeys(
   id: bigint,

@@ -95,7 +95,10 @@ export async function hash(
   return { header, hash: value };
 }
 
-/** Streams a backup in Quorate's format. As in an etcd snapshot, the last 32 bytes are the SHA-256 of the rest. */
+/**
+ * Streams a backup in Quorate's format. As in an etcd snapshot, the last 32 bytes are the SHA-256 of the
+ * rest.
+ */
 export async function snapshot(
   send: (response: PartialMessage<MessageOf<typeof schema.SnapshotResponse>>) => Promise<void>,
   call: CallContext,
@@ -103,8 +106,8 @@ export async function snapshot(
   const version = ETCD_VERSION.etcdserver;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
     await send({ blob, remaining_bytes: remaining, version });
-    // `send` resolves even if the client has disconnected. Throw in that case, so that the node does not record a
-    // successful backup.
+    // `send` resolves even if the client has disconnected. Throw in that case, so that the node does not
+    // record a successful backup.
     call.signal.throwIfAborted();
   });
 }

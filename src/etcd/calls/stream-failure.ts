@@ -1,4 +1,6 @@
-/** An error shared by the concurrent tasks of one streaming call. Any task can set it to fail the whole call. */
+/**
+ * An error shared by the concurrent tasks of one streaming call. Any task can set it to fail the whole call.
+ */
 export class StreamFailure {
   /** Rejects with the first error that is passed to `fail`. Never resolves. */
   readonly promise: Promise<never>;

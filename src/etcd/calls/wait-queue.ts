@@ -1,7 +1,7 @@
 /**
  * The wait queue of a lock or an election. Each waiter has one key, named after its lease. etcd's Go package
- * `concurrency` names its keys in the same way, so its users share one queue with users of the `Lock` and `Election`
- * services.
+ * `concurrency` names its keys in the same way, so its users share one queue with users of the `Lock` and
+ * `Election` services.
  *
  *   NAME/694d8257011f3310   created at revision 12   holds the lock
  *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
@@ -32,8 +32,9 @@ export interface Waiter {
 }
 
 /**
- * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its
- * existing position and value. A key from a backup is rejected, like a new key for a lease from a backup.
+ * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists,
+ * returns its existing position and value. A key from a backup is rejected, like a new key for a lease from a
+ * backup.
  */
 export async function joinQueue(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
@@ -82,7 +83,8 @@ export async function waitUntilFirst(
 }
 
 /**
- * Reads the first key in the wait queue of the lock or election `name`. The response has no keys if the queue is empty.
+ * Reads the first key in the wait queue of the lock or election `name`. The response has no keys if the queue
+ * is empty.
  */
 export async function readFirstWaiter(
   name: Bytes,
@@ -91,7 +93,9 @@ export async function readFirstWaiter(
   return await readQueue(name, { order: 'ASCEND', limit: 1, newest: 0 }, call);
 }
 
-/** Returns the key range of a wait queue: all keys with the prefix `NAME/`. (`0` is the character after `/`.) */
+/**
+ * Returns the key range of a wait queue: all keys with the prefix `NAME/`. (`0` is the character after `/`.)
+ */
 export function queueKeyRange(name: Bytes): { readonly start: Bytes; readonly end: Bytes } {
   return { start: Buffer.concat([name, Buffer.from('/')]), end: Buffer.concat([name, Buffer.from('0')]) };
 }
@@ -123,13 +127,16 @@ async function waitUntilDeleted(key: Bytes, from: number, call: CallContext): Pr
       if (type === 'delete') return;
     }
   } catch (error) {
-    // COMPACTED means that the watch may have missed the deletion. Return anyway: `waitUntilFirst` checks the queue
-    // again.
+    // COMPACTED means that the watch may have missed the deletion. Return anyway: `waitUntilFirst` checks the
+    // queue again.
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
   }
 }
 
-/** Leaves the wait queue by deleting the waiter's key. Does nothing unless the key's create revision is still `rev`. */
+/**
+ * Leaves the wait queue by deleting the waiter's key. Does nothing unless the key's create revision is still
+ * `rev`.
+ */
 export async function leaveQueue(
   { key, rev }: Pick<Waiter, 'key' | 'rev'>,
   call: CallContext,
@@ -144,8 +151,8 @@ export async function leaveQueue(
 }
 
 /**
- * Deletes the waiter's key after a failed wait. Uses a new connection to the node, because the client's connection may
- * be closed. If the delete fails, the key remains until its lease expires.
+ * Deletes the waiter's key after a failed wait. Uses a new connection to the node, because the client's
+ * connection may be closed. If the delete fails, the key remains until its lease expires.
  */
 async function leaveQueueAfterFailure(waiter: Waiter, call: CallContext): Promise<void> {
   const link = call.link.openSiblingLink();

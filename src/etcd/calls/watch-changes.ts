@@ -8,8 +8,8 @@ import type { EtcdError } from '../contract/etcd-errors.ts';
 const WINDOW_BYTES = 64 * 1024;
 
 /**
- * Watches `range` and yields each change, starting at revision `from`. Throws if the watch fails, if the call ends,
- * or if the call requires a leader and the node has lost it.
+ * Watches `range` and yields each change, starting at revision `from`. Throws if the watch fails, if the call
+ * ends, or if the call requires a leader and the node has lost it.
  */
 export async function* watchChanges(
   range: KeyRange,

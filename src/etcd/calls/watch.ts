@@ -26,7 +26,8 @@ export async function watch(
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
   } catch (error) {
-    // etcd's Go client cancels its watches for good after `no leader`. After `server stopped` it resumes them.
+    // etcd's Go client cancels its watches for good after `no leader`. After `server stopped` it resumes
+    // them.
     const isNoLeader = toEtcdError(error).message === ETCD_ERRORS.noLeader[1];
     throw isNoLeader && !call.requiresLeader ? etcdError('stopped') : error;
   } finally {
@@ -35,8 +36,8 @@ export async function watch(
 }
 
 /**
- * Returns the current revision. If no leader confirms it, returns that of this node, as etcd always does. The watch may
- * then report changes from before its creation, but misses none.
+ * Returns the current revision. If no leader confirms it, returns that of this node, as etcd always does. The
+ * watch may then report changes from before its creation, but misses none.
  */
 async function revisionForNewWatch(call: CallContext): Promise<number> {
   try {
@@ -62,7 +63,10 @@ const WATCHES_PER_STEP = 2_048;
 /** The smallest possible key. It replaces an empty start key in a watch request. */
 const FIRST_KEY = Uint8Array.of(0);
 
-/** Copies the keys of a request. They are views of the whole message, which a watch would otherwise keep in memory. */
+/**
+ * Copies the keys of a request. They are views of the whole message, which a watch would otherwise keep in
+ * memory.
+ */
 function copyRequestKeys(request: WatchRequest): WatchRequest {
   const { create_request: create } = request;
   if (create === undefined) return request;
@@ -101,8 +105,8 @@ class WatchMultiplexer implements WatchResponseStream {
     let waiting = 0;
     for await (const received of requests) {
       const request = copyRequestKeys(received);
-      // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
-      // reading that revision now. The reads for many requests then run concurrently.
+      // A watch without a start revision begins after the current revision. Requests are served one at a
+      // time, so start reading that revision now. The reads for many requests then run concurrently.
       const now = request.create_request === undefined ? null : revisionForNewWatch(this.call);
       now?.catch(() => {});
       waiting += 1;
@@ -158,7 +162,8 @@ class WatchMultiplexer implements WatchResponseStream {
   async #inSteps(step: (slice: readonly ActiveWatch[]) => unknown): Promise<void> {
     const all = [...this.#open.values()];
     for (let start = 0; start < all.length; start += WATCHES_PER_STEP) {
-      // The node does its part of the work at the end of the turn, where the adapter's budget does not count it.
+      // The node does its part of the work at the end of the turn, where the adapter's budget does not count
+      // it.
       if (start > 0) await setImmediate().then(this.call.link.turn);
       const slice = all.slice(start, start + WATCHES_PER_STEP);
       await step(slice.filter((each) => this.#open.get(watchMapKey(each.id)) === each));
@@ -166,8 +171,9 @@ class WatchMultiplexer implements WatchResponseStream {
   }
 
   /**
-   * Creates a watch without waiting for the node's response. etcd clients expect the `created` responses in the order
-   * of their requests. The responses keep that order, because the node responds to watch requests in the order of arrival.
+   * Creates a watch without waiting for the node's response. etcd clients expect the `created` responses in
+   * the order of their requests. The responses keep that order, because the node responds to watch requests
+   * in the order of arrival.
    */
   async #createWatch(request: WatchCreateRequest, now: number): Promise<void> {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
@@ -205,10 +211,11 @@ class WatchMultiplexer implements WatchResponseStream {
   }
 
   /**
-   * Tells the client that every watch in the stream has received all events up to a revision. That revision is at least
-   * `current`, so it includes every write that was acknowledged before the request, on whichever node. The client must
-   * never see revisions go backwards, so this method polls the watches until all of them have also reached `#progress`.
-   * As in etcd, there is no response while a watch waits for its start revision.
+   * Tells the client that every watch in the stream has received all events up to a revision. That revision
+   * is at least `current`, so it includes every write that was acknowledged before the request, on whichever
+   * node. The client must never see revisions go backwards, so this method polls the watches until all of
+   * them have also reached `#progress`. As in etcd, there is no response while a watch waits for its start
+   * revision.
    */
   async #sendProgress(current: number): Promise<void> {
     while (!this.#isClosed) {
@@ -247,7 +254,10 @@ class WatchMultiplexer implements WatchResponseStream {
   }
 }
 
-/** Returns the map key of a watch. Clients choose the ids, and V8 seeds only the hash of strings (see `IdMap`). */
+/**
+ * Returns the map key of a watch. Clients choose the ids, and V8 seeds only the hash of strings (see
+ * `IdMap`).
+ */
 function watchMapKey(id: bigint): string {
   return `#${id}`;
 }

@@ -1,10 +1,14 @@
-/** The gRPC methods that need no credentials: a client asks for its token there, and a load balancer has none. */
+/**
+ * The gRPC methods that need no credentials: a client asks for its token there, and a load balancer has none.
+ */
 export const ANONYMOUS_GRPC_PATHS: readonly string[] = [
   '/etcdserverpb.Auth/Authenticate',
   '/grpc.health.v1.Health/Check',
 ];
 
-/** The paths of the JSON gateway that need no credentials. Patroni 3 asks for the members before it logs in. */
+/**
+ * The paths of the JSON gateway that need no credentials. Patroni 3 asks for the members before it logs in.
+ */
 export const ANONYMOUS_GATEWAY_PATHS: readonly string[] = [
   '/v3/cluster/member/list',
   '/v3/auth/authenticate',

@@ -13,7 +13,10 @@ export interface CallContext {
   readonly actions: () => ClusterActions;
   /** True if the cluster needs a login and the client has none; see anonymous-paths.ts. */
   readonly isAnonymous: boolean;
-  /** True if the client wants the call to fail as soon as the node has no leader (etcd's `hasleader` metadata). */
+  /**
+   * True if the client wants the call to fail as soon as the node has no leader (etcd's `hasleader`
+   * metadata).
+   */
   readonly requiresLeader: boolean;
   readonly writes: CallWriteTracker;
   /** The timeout, in milliseconds, of each request that this call sends to the node. */

@@ -2,8 +2,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { etcdError, GRPC, NotAppliedError, toEtcdError } from './etcd-errors.ts';
 
 /**
- * Knows whether a call may have changed the store. A call can consist of several requests to the node, so the outcome
- * of the one that failed does not tell whether the client may repeat the call.
+ * Knows whether a call may have changed the store. A call can consist of several requests to the node, so the
+ * outcome of the one that failed does not tell whether the client may repeat the call.
  */
 export class CallWriteTracker {
   /** The writes that were applied, or may be. */
@@ -21,8 +21,8 @@ export class CallWriteTracker {
   }
 
   /**
-   * Returns the error with which the call fails. If the node could not serve it, that is `NotAppliedError`, or a timeout,
-   * which tells the client that the outcome is unknown.
+   * Returns the error with which the call fails. If the node could not serve it, that is `NotAppliedError`,
+   * or a timeout, which tells the client that the outcome is unknown.
    */
   errorFor(error: unknown): unknown {
     if (!QuorateError.is(error) || error.outcome !== 'not-applied' || error.code === 'TIMEOUT') return error;

@@ -33,7 +33,9 @@ export class EtcdError extends Error {
   }
 }
 
-/** The node could not serve a writing call, and is certain that the call has changed nothing and never will. */
+/**
+ * The node could not serve a writing call, and is certain that the call has changed nothing and never will.
+ */
 export class NotAppliedError extends EtcdError {}
 
 const { INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, UNAVAILABLE } =
@@ -91,7 +93,10 @@ export const ETCD_ERRORS = {
     FAILED_PRECONDITION,
     'etcdserver: re-configuration failed due to not enough started members',
   ],
-  /** This exact message makes etcd's Go client retry a write on another node. It does not retry most other errors. */
+  /**
+   * This exact message makes etcd's Go client retry a write on another node. It does not retry most other
+   * errors.
+   */
   retryOnNextNode: [UNAVAILABLE, 'there is no connection available'],
   memberNotFound: [NOT_FOUND, 'etcdserver: member not found'],
   noSpace: [RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded'],
@@ -118,8 +123,8 @@ export function toEtcdError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof TooManyFields) return etcdError('requestTooLarge');
   if (!QuorateError.is(error)) return new EtcdError(GRPC.INTERNAL, messageOf(error));
-  // If the write may have been applied, report a timeout, which to etcd clients means that the outcome is unknown. Any
-  // other UNAVAILABLE error could make the client retry the write and apply it twice.
+  // If the write may have been applied, report a timeout, which to etcd clients means that the outcome is
+  // unknown. Any other UNAVAILABLE error could make the client retry the write and apply it twice.
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL') {
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
   }

@@ -7,7 +7,8 @@
  *   lost        has had none for longer than elections take   `no leader`    `no leader`
  *   no state    has no data to serve, or has stopped          `no leader`    `server stopped`
  *
- * etcd rejects a new call during an election too. Here it waits, so that a transfer of leadership fails no call.
+ * etcd rejects a new call during an election too. Here it waits, so that a transfer of leadership fails no
+ * call.
  */
 import type { Clock } from '../../base/clock.ts';
 import { type EtcdError, etcdError } from './etcd-errors.ts';
@@ -25,7 +26,10 @@ export class LeaderPresence {
     for (const listener of this.#listeners) listener(state);
   }
 
-  /** Resolves if the node knows a leader, or when an election has ended with one. Rejects with `no leader` otherwise. */
+  /**
+   * Resolves if the node knows a leader, or when an election has ended with one. Rejects with `no leader`
+   * otherwise.
+   */
   async require(): Promise<void> {
     const state = this.#state === 'awaited' ? await this.#nextState() : this.#state;
     if (state !== 'known') throw etcdError('noLeader');
@@ -41,7 +45,10 @@ export class LeaderPresence {
     });
   }
 
-  /** Resolves with true as soon as the node knows a leader; with false after `timeoutMs`, or if the node has no state. */
+  /**
+   * Resolves with true as soon as the node knows a leader; with false after `timeoutMs`, or if the node has
+   * no state.
+   */
   async waitForLeader(timeoutMs: number, { schedule }: Clock): Promise<boolean> {
     return await new Promise((resolve) => {
       const finish = (): void => {

@@ -56,7 +56,9 @@ export interface EtcdCluster {
   readonly isMember: boolean;
   /** Why the node does not serve; null if it does, also while committed entries wait to be applied. */
   readonly notReady: string | null;
-  /** The ids of the members that are out of space. Empty unless writes are being rejected for lack of space. */
+  /**
+   * The ids of the members that are out of space. Empty unless writes are being rejected for lack of space.
+   */
   readonly membersOutOfSpace: readonly bigint[];
 }
 
@@ -80,15 +82,16 @@ export interface PasswordAuthContext {
 }
 
 /**
- * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit log. Every
- * method that changes or saves something checks the client's permissions. All report failure with a `QuorateError`.
+ * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit
+ * log. Every method that changes or saves something checks the client's permissions. All report failure with
+ * a `QuorateError`.
  */
 export interface ClusterActions {
   /** Returns a login token, or null if the name or the password is wrong. */
   logIn(name: string, password: string, call: PasswordAuthContext): Promise<string | null>;
   /**
-   * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the client's
-   * permissions.
+   * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the
+   * client's permissions.
    */
   readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
   hashPassword(password: string, call: PasswordAuthContext): Promise<string>;
@@ -99,8 +102,8 @@ export interface ClusterActions {
   /** Throws unless the client has permission to read the node's status. */
   requireObservePermission(method: string): void;
   /**
-   * Throws unless the client has the administrator permission, `all`. Handlers call this before any other check, so
-   * that an unauthorized client always gets a permission error.
+   * Throws unless the client has the administrator permission, `all`. Handlers call this before any other
+   * check, so that an unauthorized client always gets a permission error.
    */
   requireAdminPermission(operation: 'access' | 'compact' | 'members' | 'transfer'): void;
   /** Works only on the leader. */
@@ -109,7 +112,9 @@ export interface ClusterActions {
   newMemberNumber(): string;
   /** Resolves when the leader has committed the change: with false if there was nothing to change. */
   changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean>;
-  /** Creates a backup and passes it to `send` in chunks, each with the number of bytes that remain after it. */
+  /**
+   * Creates a backup and passes it to `send` in chunks, each with the number of bytes that remain after it.
+   */
   saveSnapshot(
     timeoutMs: number,
     send: (piece: Uint8Array, bytesLeft: number) => Promise<void>,
@@ -126,9 +131,9 @@ export interface CallerIdentity {
   readonly connect: ConnectionOpener;
   readonly actions: () => ClusterActions;
   /**
-   * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function
-   * that stops watching. Undefined if there are no credentials, or if the node itself closes the connection when they
-   * become invalid.
+   * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a
+   * function that stops watching. Undefined if there are no credentials, or if the node itself closes the
+   * connection when they become invalid.
    */
   readonly watchCredentials?: ((end: () => void) => () => void) | undefined;
 }

@@ -20,8 +20,8 @@ export interface JsonBodyLimits {
   /** @default MAX_FIELDS */
   readonly maxFields?: number | undefined;
   /**
-   * Called with the memory of the body: the incomplete object, and the last complete one, which the handler may keep.
-   * The last figure holds until the call ends.
+   * Called with the memory of the body: the incomplete object, and the last complete one, which the handler
+   * may keep. The last figure holds until the call ends.
    */
   readonly setHeldBytes: (bytes: number) => void;
   /** Awaited before each chunk of the body is parsed, so that other work on the event loop can run first. */
@@ -51,8 +51,8 @@ export async function* readJsonMessages(
 }
 
 /**
- * Splits a byte stream into JSON objects by tracking the nesting depth of brackets. All work that grows with the number
- * of tokens is done here, chunk by chunk; only `JSON.parse` sees a whole object.
+ * Splits a byte stream into JSON objects by tracking the nesting depth of brackets. All work that grows with
+ * the number of tokens is done here, chunk by chunk; only `JSON.parse` sees a whole object.
  */
 class JsonSplitter {
   readonly #maxBytes: number;
@@ -66,7 +66,8 @@ class JsonSplitter {
   #isInString = false;
   #isEscaped = false;
   /**
-   * Where the current word begins in the object; null outside a word. A word is a number, `true`, `false` or `null`.
+   * Where the current word begins in the object; null outside a word. A word is a number, `true`, `false` or
+   * `null`.
    */
   #wordAt: number | null = null;
   /** The positions of the words that may be long integers. */

@@ -73,7 +73,8 @@ export async function serveJson(
 /** Disables the connection's idle timeout, because a watch may send nothing for a long time. */
 function disableIdleTimeout(request: IncomingMessage): void {
   const { socket } = request;
-  // The node's HTTP server sets a new idle timeout when the request body ends, so clear the timeout only after that.
+  // The node's HTTP server sets a new idle timeout when the request body ends, so clear the timeout only
+  // after that.
   if (request.complete) socket.setTimeout(0);
   else request.once('end', () => socket.setTimeout(0));
 }
@@ -89,7 +90,10 @@ export function maxJsonBytes(maxRequestBytes: number): number {
   return Math.ceil((maxRequestBytes * 4) / 3) + 64 * 1024;
 }
 
-/** Returns the error for a malformed request. As in etcd, unary and streaming calls use different status codes. */
+/**
+ * Returns the error for a malformed request. As in etcd, unary and streaming calls use different status
+ * codes.
+ */
 function toMalformedError({ message }: MalformedMessage, { kind }: EtcdMethod): EtcdError {
   return new EtcdError(kind === 'unary' ? GRPC.INVALID_ARGUMENT : GRPC.UNKNOWN, message);
 }
@@ -122,7 +126,10 @@ function sendUnaryResponse(
   response.end();
 }
 
-/** Sends a response whose length is unknown. If that fails halfway, only a broken connection can tell the client. */
+/**
+ * Sends a response whose length is unknown. If that fails halfway, only a broken connection can tell the
+ * client.
+ */
 async function streamUnaryResponse(
   response: ServerResponse,
   parts: EncodedParts,
@@ -147,7 +154,8 @@ async function writeStreamMessage(
   if (response.destroyed) return;
   // Without this header, nginx holds back the events of a watch until its buffer is full.
   if (!response.headersSent) response.writeHead(200, { ...HEADERS, 'x-accel-buffering': 'no' });
-  // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
+  // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk
+  // separately.
   await link.writeResponseInOrder(
     response,
     parts.every(isBytes) && totalLength(parts) <= MAX_CHUNK_BYTES

@@ -1,4 +1,7 @@
-/** gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte length. */
+/**
+ * gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte
+ * length.
+ */
 import type { Readable } from 'node:stream';
 
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -7,14 +10,14 @@ import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 
 export const LENGTH_PREFIX_BYTES = 5;
 /**
- * Determines which error an oversized request gets, as in etcd. A request that exceeds the size limit by at most this
- * much gets etcd's "request is too large". A larger request gets gRPC's RESOURCE_EXHAUSTED.
+ * Determines which error an oversized request gets, as in etcd. A request that exceeds the size limit by at
+ * most this much gets etcd's "request is too large". A larger request gets gRPC's RESOURCE_EXHAUSTED.
  */
 const OVERHEAD_BYTES = 512 * 1024;
 
 /**
- * Writes the message length into the five-byte gRPC prefix at the start of `data`, and returns `data`. `messageBytes`
- * defaults to the length of `data` after the prefix.
+ * Writes the message length into the five-byte gRPC prefix at the start of `data`, and returns `data`.
+ * `messageBytes` defaults to the length of `data` after the prefix.
  */
 export function writeLengthPrefix(
   data: Uint8Array,
@@ -27,15 +30,15 @@ export function writeLengthPrefix(
 }
 
 /**
- * Maximum number of request bytes that one stream may buffer, in addition to one message of the maximum size. The limit
- * keeps the buffer small enough to be copied in about 10 ms when it grows.
+ * Maximum number of request bytes that one stream may buffer, in addition to one message of the maximum size.
+ * The limit keeps the buffer small enough to be copied in about 10 ms when it grows.
  */
 const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Reassembles gRPC messages from the chunks of a stream. Chunks are copied into one buffer instead of being kept in a
- * list, because even a one-byte chunk would keep its whole network packet in memory.
+ * Reassembles gRPC messages from the chunks of a stream. Chunks are copied into one buffer instead of being
+ * kept in a list, because even a one-byte chunk would keep its whole network packet in memory.
  */
 class MessageBuffer {
   readonly #maxBytes: number;
@@ -72,15 +75,18 @@ class MessageBuffer {
     return length <= end ? Math.min(2 * length, end) : 2 * length;
   }
 
-  /** The memory that stays allocated for the buffer and for `message`, which may be a small part of a large buffer. */
+  /**
+   * The memory that stays allocated for the buffer and for `message`, which may be a small part of a large
+   * buffer.
+   */
   retainedBytes({ buffer: kept }: Uint8Array): number {
     const { buffer } = this.#buffer;
     return buffer.byteLength + (kept === buffer ? 0 : kept.byteLength);
   }
 
   /**
-   * Returns the next complete message, or null if there is none yet. Throws `EtcdError` if a message is compressed or
-   * too large, or if too much is buffered.
+   * Returns the next complete message, or null if there is none yet. Throws `EtcdError` if a message is
+   * compressed or too large, or if too much is buffered.
    */
   next(): Uint8Array | null {
     if (this.#hasOverflowed) throw etcdError('tooManyRequests');
@@ -106,8 +112,8 @@ const NO_METER: CallMeter = {
 };
 
 /**
- * Returns the messages of a request as they arrive. A message counts as held until the next one replaces it, because
- * the handler may keep it. A stream may be silent between messages for any time. Throws `EtcdError`.
+ * Returns the messages of a request as they arrive. A message counts as held until the next one replaces it,
+ * because the handler may keep it. A stream may be silent between messages for any time. Throws `EtcdError`.
  */
 export async function* readMessages(
   stream: Readable,
@@ -118,8 +124,8 @@ export async function* readMessages(
   let last: Uint8Array = NO_BYTES;
   let isEnded = false;
   let wake: (() => void) | null = null;
-  // Buffer all data here instead of pausing the stream. Data inside a paused stream would not count against the
-  // client's memory limit.
+  // Buffer all data here instead of pausing the stream. Data inside a paused stream would not count against
+  // the client's memory limit.
   stream.on('data', (chunk) => {
     if (isEnded) return;
     messages.push(requireBytes(chunk));
@@ -155,7 +161,10 @@ export async function* readMessages(
   }
 }
 
-/** Reads the single message of a unary call. The message counts as held until the call ends. Throws `EtcdError`. */
+/**
+ * Reads the single message of a unary call. The message counts as held until the call ends. Throws
+ * `EtcdError`.
+ */
 export async function readUnaryMessage(
   stream: Readable,
   maxBytes: number,
@@ -184,7 +193,10 @@ export async function readUnaryMessage(
   throw new EtcdError(GRPC.INTERNAL, 'the request has no message');
 }
 
-/** Passes the stream's chunks to `receive` until that returns a message. Returns null if the stream ends before. */
+/**
+ * Passes the stream's chunks to `receive` until that returns a message. Returns null if the stream ends
+ * before.
+ */
 async function receiveUntilMessage(
   stream: Readable,
   receive: (chunk: unknown) => Uint8Array | null,

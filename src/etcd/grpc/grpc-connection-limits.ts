@@ -1,6 +1,7 @@
 /**
- * Gives an HTTP/2 connection and each of its calls a cost, a bound and a deadline. A connection is anonymous until it
- * has shown credentials: a certificate, or a token in any call. On a node without TLS no connection is anonymous.
+ * Gives an HTTP/2 connection and each of its calls a cost, a bound and a deadline. A connection is anonymous
+ * until it has shown credentials: a certificate, or a token in any call. On a node without TLS no connection
+ * is anonymous.
  *
  *                          anonymous connection    other connection
  *   open calls             16                      `maxConcurrentStreams`, and as many as fit into memory
@@ -19,11 +20,14 @@ import { etcdError } from '../contract/etcd-errors.ts';
 import { abortCall } from './server.ts';
 
 /**
- * The memory of a call apart from its headers and messages: the stream in Node.js and in nghttp2, and its handler.
- * Measured on Node.js 20: 11 KiB resident for a call that waits for its message, and 20 KiB for a stream with a watch.
+ * The memory of a call apart from its headers and messages: the stream in Node.js and in nghttp2, and its
+ * handler. Measured on Node.js 20: 11 KiB resident for a call that waits for its message, and 20 KiB for a
+ * stream with a watch.
  */
 export const CALL_OVERHEAD_BYTES = 16 * 1024;
-/** The memory of an anonymous connection without calls. `maxConnections` limits the others, like WebSockets. */
+/**
+ * The memory of an anonymous connection without calls. `maxConnections` limits the others, like WebSockets.
+ */
 const ANONYMOUS_CONNECTION_BYTES = 64 * 1024;
 
 /** The largest request without credentials. A login has only a name and a token. */
@@ -31,13 +35,14 @@ export const MAX_ANONYMOUS_REQUEST_BYTES = 4 * 1024;
 const MAX_ANONYMOUS_CALLS = 16;
 const ANONYMOUS_CALL_MS = 5_000;
 /**
- * After its free calls, which are enough to log in, an anonymous connection is not read for `msPerCall` for each call,
- * times the number of paused connections. A call with a forged login token takes about 0.4 ms.
+ * After its free calls, which are enough to log in, an anonymous connection is not read for `msPerCall` for
+ * each call, times the number of paused connections. A call with a forged login token takes about 0.4 ms.
  */
 const ANONYMOUS_PAUSE = { freeCalls: 4, msPerCall: 2, maxMs: 4_000 };
 /**
- * An honest client with a token has an anonymous connection to each node that it has not used yet, and reconnects at
- * once when that is closed. A shorter time would make a fleet of such clients a load of TLS handshakes.
+ * An honest client with a token has an anonymous connection to each node that it has not used yet, and
+ * reconnects at once when that is closed. A shorter time would make a fleet of such clients a load of TLS
+ * handshakes.
  */
 const ANONYMOUS_CONNECTION_MS = 60_000;
 
@@ -105,13 +110,19 @@ export class GrpcConnection {
     await turn();
   }
 
-  /** Starts to count the connection's memory. `principal` is null if the connection has shown no credentials yet. */
+  /**
+   * Starts to count the connection's memory. `principal` is null if the connection has shown no credentials
+   * yet.
+   */
   startMemoryAccounting(principal: Principal | null): void {
     if (principal === null) this.addHeldBytes(0);
     else this.markAuthenticated(principal);
   }
 
-  /** Charges the connection to `principal` from now on. Behind a proxy, that is the first of several principals. */
+  /**
+   * Charges the connection to `principal` from now on. Behind a proxy, that is the first of several
+   * principals.
+   */
   markAuthenticated(principal: Principal): void {
     if (!this.#isAnonymous || this.#socket.destroyed) return;
     this.#isAnonymous = false;
@@ -127,8 +138,9 @@ export class GrpcConnection {
   }
 
   /**
-   * Runs `serve`, which must not reject. The call counts until its stream has closed and `serve` has returned: a client
-   * can keep either alive without the other, by not reading the response or by cancelling the call.
+   * Runs `serve`, which must not reject. The call counts until its stream has closed and `serve` has
+   * returned: a client can keep either alive without the other, by not reading the response or by cancelling
+   * the call.
    */
   async runCall(
     stream: ServerHttp2Stream,

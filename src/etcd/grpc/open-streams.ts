@@ -1,14 +1,17 @@
 import { constants, type ServerHttp2Stream } from 'node:http2';
 
 /**
- * The most cancellations that wait for their stream. An honest client has those of a few pieces of `ThrottledSocket`.
- * Others name streams that never come.
+ * The most cancellations that wait for their stream. An honest client has those of a few pieces of
+ * `ThrottledSocket`. Others name streams that never come.
  */
 const MAX_EARLY_CANCELLATIONS = 1_024;
 /** Ending this many calls takes about 4 ms. */
 const STREAMS_PER_STEP = 64;
 
-/** The open streams of an HTTP/2 connection. `ThrottledSocket` explains why Node.js does not cancel them itself. */
+/**
+ * The open streams of an HTTP/2 connection. `ThrottledSocket` explains why Node.js does not cancel them
+ * itself.
+ */
 export class OpenStreams {
   readonly #streams = new Map<number, ServerHttp2Stream>();
   /** The ids of the streams that the client canceled before the HTTP/2 server reported them. */
@@ -48,7 +51,10 @@ export class OpenStreams {
     this.#cancelledEarly.add(id);
   }
 
-  /** Closes the streams of a closed connection in steps. It may have thousands, and many can close at the same moment. */
+  /**
+   * Closes the streams of a closed connection in steps. It may have thousands, and many can close at the same
+   * moment.
+   */
   async destroyAll(turn: () => Promise<void>): Promise<void> {
     await turn();
     for (const [number, stream] of [...this.#streams.values()].entries()) {

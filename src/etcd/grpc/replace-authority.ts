@@ -1,12 +1,13 @@
 /**
- * Replaces the `:authority` of a call before Node.js parses it. gRPC servers ignore this header, so clients send
- * anything: etcdctl 3.4 a URL, and etcd's Go client 3.5.0 `#initially=[a;b]`. Node.js resets such calls, and has no
- * option to accept them.
+ * Replaces the `:authority` of a call before Node.js parses it. gRPC servers ignore this header, so clients
+ * send anything: etcdctl 3.4 a URL, and etcd's Go client 3.5.0 `#initially=[a;b]`. Node.js resets such calls,
+ * and has no option to accept them.
  *
- * The replacement is one character long. HPACK (RFC 7541) numbers the entries of its table from the newest, and evicts
- * the oldest when their size exceeds a limit. With a shorter entry, the server's table still has all entries of the
- * client's table under the same numbers. So nothing has to be decompressed. An empty value grows by one byte: if the
- * client then fills its table to the last byte and uses the oldest entry, the connection closes with an error.
+ * The replacement is one character long. HPACK (RFC 7541) numbers the entries of its table from the newest,
+ * and evicts the oldest when their size exceeds a limit. With a shorter entry, the server's table still has
+ * all entries of the client's table under the same numbers. So nothing has to be decompressed. An empty value
+ * grows by one byte: if the client then fills its table to the last byte and uses the oldest entry, the
+ * connection closes with an error.
  */
 
 /** Constants of a HEADERS frame (RFC 9113, section 6.2). */
@@ -21,7 +22,10 @@ const AUTHORITY_INDEX = 1;
 const AUTHORITY_NAMES = [Buffer.from('\n:authority'), Buffer.from('88b83b5339ec327d7f', 'hex')];
 const REPLACEMENT = Buffer.from('\u0001-');
 
-/** Returns a HEADERS frame with the value of `:authority` replaced; `frame` itself if that contains no such value. */
+/**
+ * Returns a HEADERS frame with the value of `:authority` replaced; `frame` itself if that contains no such
+ * value.
+ */
 export function replaceAuthority(frame: Buffer): Buffer {
   const flags = frame.readUInt8(4);
   const start = FRAME_HEADER_BYTES + (flags & PADDED ? 1 : 0) + (flags & PRIORITY ? PRIORITY_BYTES : 0);
@@ -33,7 +37,9 @@ export function replaceAuthority(frame: Buffer): Buffer {
   return changed;
 }
 
-/** Returns the position of the literal value of `:authority` among the header fields (RFC 7541, section 6). */
+/**
+ * Returns the position of the literal value of `:authority` among the header fields (RFC 7541, section 6).
+ */
 function findAuthority(
   frame: Buffer,
   start: number,

@@ -18,8 +18,8 @@ import { LENGTH_PREFIX_BYTES, readMessages, readUnaryMessage, writeLengthPrefix 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
 /**
- * Options for `stream.respond`. `endStream: false` is the default, but is set explicitly for speed: if it is missing,
- * Node.js adds the property to its copy of the options, which is slow. etcd sends no `date` header.
+ * Options for `stream.respond`. `endStream: false` is the default, but is set explicitly for speed: if it is
+ * missing, Node.js adds the property to its copy of the options, which is slow. etcd sends no `date` header.
  */
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false } as const;
 
@@ -44,8 +44,8 @@ function encodePrefix(length: number): Uint8Array {
 }
 
 /**
- * The delay of a response that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms apart. With
- * this delay it outlasts 7 s without a leader, which is how long a call waits in etcd.
+ * The delay of a response that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms
+ * apart. With this delay it outlasts 7 s without a leader, which is how long a call waits in etcd.
  */
 const RETRY_DELAY_MS = 60;
 
@@ -107,7 +107,9 @@ export function rejectNonPostRequest(stream: ServerHttp2Stream): void {
   drainAndCloseStream(stream);
 }
 
-/** Closes a stream whose response is complete. The client could otherwise keep its sending side open for ever. */
+/**
+ * Closes a stream whose response is complete. The client could otherwise keep its sending side open for ever.
+ */
 function drainAndCloseStream(stream: ServerHttp2Stream): void {
   if (stream.readableEnded) return;
   // Discard further data, which Node.js would buffer up to the flow-control window.
@@ -115,7 +117,9 @@ function drainAndCloseStream(stream: ServerHttp2Stream): void {
   setImmediate(() => stream.close());
 }
 
-/** Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing. */
+/**
+ * Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing.
+ */
 export function parseGrpcTimeout(headers: IncomingHttpHeaders): number | null {
   const [, count, unit = 'm'] =
     /^(\d{1,8})([HMSmun])$/u.exec(firstMetadataValue(headers, 'grpc-timeout') ?? '') ?? [];
@@ -158,8 +162,8 @@ const MAX_MESSAGE_LENGTH = 512;
 const OK: GrpcStatus = { code: GRPC.OK, message: '' };
 
 /**
- * Ends a call: sends the message `last`, if given, and then the status in the trailers. If the call has sent no message
- * at all, the status is sent in the headers instead.
+ * Ends a call: sends the message `last`, if given, and then the status in the trailers. If the call has sent
+ * no message at all, the status is sent in the headers instead.
  */
 export function finishCall(
   stream: ServerHttp2Stream,
@@ -184,9 +188,9 @@ export function finishCall(
 }
 
 /**
- * Percent-encodes an error message for the `grpc-message` header. Only `%` and characters outside printable ASCII are
- * encoded, because some clients show the message without decoding it. A message may quote the request, so it is cut
- * short: a header that is too large terminates the whole connection.
+ * Percent-encodes an error message for the `grpc-message` header. Only `%` and characters outside printable
+ * ASCII are encoded, because some clients show the message without decoding it. A message may quote the
+ * request, so it is cut short: a header that is too large terminates the whole connection.
  */
 function percentEncode(message: string): string {
   // UTF-8 replaces half of a surrogate pair, for which `encodeURIComponent` would throw.

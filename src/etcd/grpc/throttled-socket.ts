@@ -1,18 +1,19 @@
 /**
- * Wraps a socket and passes its data to the HTTP/2 server in small pieces, letting other work run in between. With the
- * raw socket, Node.js would parse all received data of all connections in one event-loop turn, and one MiB can contain
- * 30,000 calls.
+ * Wraps a socket and passes its data to the HTTP/2 server in small pieces, letting other work run in between.
+ * With the raw socket, Node.js would parse all received data of all connections in one event-loop turn, and
+ * one MiB can contain 30,000 calls.
  *
  * Three things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
  * - The `:authority` header is replaced (replace-authority.ts).
- * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a connection
- *   after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against clients that start and
- *   cancel calls without end. Here such a client gets only its share of time, and its calls count until they have ended.
- * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.67 and 1.68,
- *   which some builds of Node.js 24 have, give up a connection after 1,000 of them.
+ * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a
+ *   connection after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against
+ *   clients that start and cancel calls without end. Here such a client gets only its share of time, and its
+ *   calls count until they have ended.
+ * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.67
+ *   and 1.68, which some builds of Node.js 24 have, give up a connection after 1,000 of them.
  *
- * When nghttp2 gives up a connection, it sends GOAWAY with an error and ignores all further data, but Node.js may keep
- * the socket open. Its watches would be silent for ever, so the socket is closed here.
+ * When nghttp2 gives up a connection, it sends GOAWAY with an error and ignores all further data, but Node.js
+ * may keep the socket open. Its watches would be silent for ever, so the socket is closed here.
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -21,10 +22,10 @@ import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import { FRAME_HEADER_BYTES, replaceAuthority } from './replace-authority.ts';
 
 /**
- * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the
- * client may still use in this turn: about 100 frames (50 calls) for a node's only client, and 16 if there are others.
- * Pieces should be large, because Node.js often takes only one in a turn, and the calls of a turn share a log write or
- * a read index. The last frame may exceed the size limit.
+ * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each
+ * `FRAME_US` that the client may still use in this turn: about 100 frames (50 calls) for a node's only
+ * client, and 16 if there are others. Pieces should be large, because Node.js often takes only one in a turn,
+ * and the calls of a turn share a log write or a read index. The last frame may exceed the size limit.
  */
 const FRAME_US = 100;
 const MIN_PIECE_FRAMES = 16;
@@ -32,11 +33,13 @@ const MAX_PIECE_FRAMES = 128;
 const PIECE_BYTES = 16 * 1024;
 
 /**
- * While the socket has at most this many unsent bytes, writes are reported as complete immediately. Above that, the
- * HTTP/2 server has to wait for the socket.
+ * While the socket has at most this many unsent bytes, writes are reported as complete immediately. Above
+ * that, the HTTP/2 server has to wait for the socket.
  */
 const MAX_UNSENT_BYTES = 32 * 1024;
-/** If Node.js writes a call's response in one event-loop turn, it writes the status at the start of the third. */
+/**
+ * If Node.js writes a call's response in one event-loop turn, it writes the status at the start of the third.
+ */
 const STATUS_DELAY_TURNS = 3;
 
 /** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2 and 6). */
@@ -69,17 +72,23 @@ interface ThrottledSocketHost {
 export class ThrottledSocket extends Duplex {
   readonly #socket: Socket;
   readonly #host: ThrottledSocketHost;
-  /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
+  /**
+   * The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a
+   * frame.
+   */
   #restBytes = PREFACE_BYTES;
   /** The size of the latest headers. Node.js keeps incomplete headers and emits no event for them. */
   #headerBytes = 0;
   /**
-   * Received bytes that have not been passed to the HTTP/2 server yet. The socket is paused while they exceed the
-   * maximum frame size.
+   * Received bytes that have not been passed to the HTTP/2 server yet. The socket is paused while they exceed
+   * the maximum frame size.
    */
   #received: Buffer = NO_BYTES;
   #isReadRequested = false;
-  /** The payload of removed DATA frames that the client still counts against the connection's flow-control window. */
+  /**
+   * The payload of removed DATA frames that the client still counts against the connection's flow-control
+   * window.
+   */
   #removedBytes = 0;
   #isUpdatingWindow = false;
   /** Counts down the turns until the socket is uncorked; null if it is not corked. */
@@ -114,7 +123,8 @@ export class ThrottledSocket extends Duplex {
 
   #pushNextFrames(): void {
     this.#isReadRequested = true;
-    // The HTTP/2 server pauses this stream while it writes. It would parse the piece later, outside of any budget.
+    // The HTTP/2 server pauses this stream while it writes. It would parse the piece later, outside of any
+    // budget.
     if (this.readableFlowing !== true) return;
     const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
     const receivedBytes = this.#received.length;
@@ -145,7 +155,9 @@ export class ThrottledSocket extends Duplex {
     });
   }
 
-  /** Removes the next few frames from the received data, and returns them as the HTTP/2 server is to see them. */
+  /**
+   * Removes the next few frames from the received data, and returns them as the HTTP/2 server is to see them.
+   */
   #takeNextFrames(maxFrames: number): { readonly piece: Buffer; readonly resets: readonly number[] } {
     const received = this.#received;
     const parts: Buffer[] = [];
@@ -183,8 +195,8 @@ export class ThrottledSocket extends Duplex {
   }
 
   /**
-   * Delays a small write until the next one, so that a call's response and its gRPC status share one TCP packet. A
-   * second packet would cost as much CPU time as several calls.
+   * Delays a small write until the next one, so that a call's response and its gRPC status share one TCP
+   * packet. A second packet would cost as much CPU time as several calls.
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;
@@ -197,7 +209,8 @@ export class ThrottledSocket extends Duplex {
       return done();
     }
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
-      // Drop an error, which would end all calls in one step. The socket closes, and the owner closes them gradually.
+      // Drop an error, which would end all calls in one step. The socket closes, and the owner closes them
+      // gradually.
       socket.write(data, () => done());
       return this.#uncorkAfter(0);
     }

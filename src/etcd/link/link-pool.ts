@@ -1,6 +1,6 @@
 /**
- * Manages the links (in-process connections to the node) of etcd clients. There is one link for each combination of TCP
- * connection, client identity and client address.
+ * Manages the links (in-process connections to the node) of etcd clients. There is one link for each
+ * combination of TCP connection, client identity and client address.
  */
 import type { Socket } from 'node:net';
 
@@ -12,16 +12,16 @@ interface LinkClient {
   readonly principal: Principal;
   readonly credential?: string;
   /**
-   * The client's IP address, for the audit log. Behind a proxy, clients with different addresses may share one token
-   * and one TCP connection.
+   * The client's IP address, for the audit log. Behind a proxy, clients with different addresses may share
+   * one token and one TCP connection.
    */
   readonly address?: string;
   readonly connect: ConnectionOpener;
 }
 
 /**
- * How many links (in-process connections to the node) are kept for one TCP connection. A proxy may send the calls of
- * many clients over one connection. At this limit, the least recently used idle link is closed.
+ * How many links (in-process connections to the node) are kept for one TCP connection. A proxy may send the
+ * calls of many clients over one connection. At this limit, the least recently used idle link is closed.
  */
 const MAX_LINKS = 256;
 
@@ -48,8 +48,8 @@ export class LinkPool {
     }
     links.delete(sender);
     if (links.size >= MAX_LINKS) closeIdleLink(links);
-    // If the node forcibly disconnects this client, close its TCP connection too. Otherwise the responses that the
-    // client has not read would stay in memory.
+    // If the node forcibly disconnects this client, close its TCP connection too. Otherwise the responses
+    // that the client has not read would stay in memory.
     const onTerminate = (): void => void socket.destroy();
     const link = new NodeLink({ connect, turn: () => this.#wait(principal), onTerminate });
     links.set(sender, link);

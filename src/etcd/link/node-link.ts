@@ -1,6 +1,7 @@
 /**
- * The connection of one etcd client to the node. It passes the node's responses to their calls in small pieces, so that
- * they do not block the event loop, and tells the node how much memory the client's calls hold.
+ * The connection of one etcd client to the node. It passes the node's responses to their calls in small
+ * pieces, so that they do not block the event loop, and tells the node how much memory the client's calls
+ * hold.
  */
 import type { Writable } from 'node:stream';
 
@@ -15,7 +16,10 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { EncodedPart } from '../protobuf/streamed.ts';
 
-/** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
+/**
+ * The memory of the promises and callbacks of a request or response that waits in a stream, however small it
+ * is.
+ */
 export const PENDING_MESSAGE_OVERHEAD_BYTES = 2 * 1024;
 
 /** How many responses of the node are passed on in a row before other work may run. */
@@ -29,7 +33,9 @@ interface NodeLinkOptions {
 }
 
 export class NodeLink extends LocalClient {
-  /** Resolves when this client may use the event loop again. Await it before each small step of a long task. */
+  /**
+   * Resolves when this client may use the event loop again. Await it before each small step of a long task.
+   */
   readonly turn: () => Promise<void>;
   readonly #parts: NodeLinkOptions;
   /** Resolves when all responses that the node has delivered so far were passed to their calls. */
@@ -37,7 +43,8 @@ export class NodeLink extends LocalClient {
   /** The large responses that are currently being encoded. Further responses of the node wait for them. */
   readonly #encoding = new Set<Promise<unknown>>();
   /**
-   * For each response stream, a promise that resolves when all responses queued so far have been passed to the stream.
+   * For each response stream, a promise that resolves when all responses queued so far have been passed to
+   * the stream.
    */
   readonly #written = new WeakMap<Writable, Promise<void>>();
   #unsentBytes = 0;
@@ -49,23 +56,25 @@ export class NodeLink extends LocalClient {
     this.turn = parts.turn;
   }
 
-  /** True if the link has no pending request, no watch, and no response that the etcd client has yet to read. */
+  /**
+   * True if the link has no pending request, no watch, and no response that the etcd client has yet to read.
+   */
   get isIdle(): boolean {
     return this.pendingCount === 0 && this.#unsentBytes === 0;
   }
 
   /**
-   * Opens a new connection to the node with the same client identity, for cleanup that must run even if this connection
-   * is closed.
+   * Opens a new connection to the node with the same client identity, for cleanup that must run even if this
+   * connection is closed.
    */
   openSiblingLink(): NodeLink {
     return new NodeLink({ connect: this.#parts.connect, turn: this.turn });
   }
 
   /**
-   * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile this link holds back
-   * further responses of the node. The node sees them as unread and stops responding to this client, so large responses
-   * cannot pile up in memory.
+   * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile this link holds
+   * back further responses of the node. The node sees them as unread and stops responding to this client, so
+   * large responses cannot pile up in memory.
    */
   async pauseWhileEncoding<T>(writing: Promise<T>): Promise<T> {
     this.#encoding.add(writing);
@@ -89,14 +98,15 @@ export class NodeLink extends LocalClient {
 
   /**
    * Writes a response to the etcd client, after earlier responses on the same stream. The response counts in
-   * `unsentBytes` until it has been sent, and the promise resolves then. The parts are written one at a time, because
-   * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn. Rejects if a streamed part cannot be
-   * read; the stream then ends within a message.
+   * `unsentBytes` until it has been sent, and the promise resolves then. The parts are written one at a time,
+   * because Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn. Rejects if a streamed
+   * part cannot be read; the stream then ends within a message.
    */
   async writeResponseInOrder(stream: Writable, parts: readonly EncodedPart[]): Promise<void> {
     const hold = (data: Uint8Array): (() => void) =>
       this.reserveUnsent(data.length + PENDING_MESSAGE_OVERHEAD_BYTES);
-    // The parts behind a streamed one must not count as unsent, or the node would not respond to the reads for that part.
+    // The parts behind a streamed one must not count as unsent, or the node would not respond to the reads
+    // for that part.
     const held = parts.every(isBytes) ? parts.map(hold) : [];
     const previous = this.#written.get(stream);
     let flushed = Promise.resolve();
@@ -121,8 +131,8 @@ export class NodeLink extends LocalClient {
   }
 
   /**
-   * Counts data that a call has to keep against the client's memory limit, until the returned function is called: a
-   * part of a response, or a request of a stream that waits for its response.
+   * Counts data that a call has to keep against the client's memory limit, until the returned function is
+   * called: a part of a response, or a request of a stream that waits for its response.
    */
   reserveRequestBytes(bytes: number): () => void {
     const setBytes = this.createBufferMeter();
@@ -131,8 +141,8 @@ export class NodeLink extends LocalClient {
   }
 
   /**
-   * Returns a function that counts a growing buffer against the client's memory limit. Call that function with the
-   * number of bytes buffered so far, and with 0 when the buffer is released.
+   * Returns a function that counts a growing buffer against the client's memory limit. Call that function
+   * with the number of bytes buffered so far, and with 0 when the buffer is released.
    */
   createBufferMeter(): (bytes: number) => void {
     let counted = 0;
@@ -154,8 +164,8 @@ export class NodeLink extends LocalClient {
   }
 
   override deliver(responses: readonly ApiResponse[], bytes: number): void {
-    // Do not call `reserveUnsent`. The node is in the middle of sending, and would react by sending the same responses
-    // again.
+    // Do not call `reserveUnsent`. The node is in the middle of sending, and would react by sending the same
+    // responses again.
     this.#unsentBytes += bytes;
     this.#dispatched = this.#dispatched
       .then(() => this.#dispatchInBatches(responses))
@@ -163,7 +173,10 @@ export class NodeLink extends LocalClient {
       .then(() => this.#addUnsent(-bytes));
   }
 
-  /** Drops the reason. NO_QUORUM would end the watches of etcd's clients, which move to another node after `CONNECTION_CLOSED_ERROR`. */
+  /**
+   * Drops the reason. NO_QUORUM would end the watches of etcd's clients, which move to another node after
+   * `CONNECTION_CLOSED_ERROR`.
+   */
   override interrupt(): void {
     super.interrupt(CONNECTION_CLOSED_ERROR);
   }

@@ -19,7 +19,9 @@ import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
 import { type EtcdMethod, mutatingMethod, streamingMethod, unaryMethod } from './method.ts';
 
-/** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
+/**
+ * One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler.
+ */
 type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdMethod];
 
 const KV: readonly MethodEntry[] = [

@@ -1,5 +1,6 @@
 /**
- * Defines an etcd method independently of its encoding, which is Protocol Buffers for gRPC and JSON for the gateway.
+ * Defines an etcd method independently of its encoding, which is Protocol Buffers for gRPC and JSON for the
+ * gateway.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { StreamFailure } from '../calls/stream-failure.ts';
@@ -34,8 +35,8 @@ export interface UnaryMethod {
 export interface StreamingMethod {
   readonly kind: 'stream';
   /**
-   * Serves one call. Responses are delivered in the order in which `send` is called. `send` resolves when its response
-   * has been written to the client.
+   * Serves one call. Responses are delivered in the order in which `send` is called. `send` resolves when its
+   * response has been written to the client.
    */
   serve<Body>(
     format: MessageFormat<Body>,
@@ -65,7 +66,10 @@ export function unaryMethod<Request, Response>(
   };
 }
 
-/** A unary method that clients repeat only after `NotAppliedError`. Its handler must pass every write to `call.writes`. */
+/**
+ * A unary method that clients repeat only after `NotAppliedError`. Its handler must pass every write to
+ * `call.writes`.
+ */
 export function mutatingMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
@@ -94,8 +98,8 @@ export function streamingMethod<Request, Response>(
     kind: 'stream',
     serve: async (format, bodies, send, call) => {
       const requests = decodeRequests(bodies, (body) => format.read(request, body), call);
-      // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response from
-      // overtaking a large one that is still being encoded.
+      // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response
+      // from overtaking a large one that is still being encoded.
       let previous: Promise<unknown> = Promise.resolve();
       const sendInOrder = async (draft: PartialMessage<Response>): Promise<void> => {
         const passed = Promise.all([encodeResponse(format, response, draft, call), previous]).then(
@@ -112,7 +116,10 @@ export function streamingMethod<Request, Response>(
   };
 }
 
-/** Serves a stream until the node has lost its leader. The handler then ends, as after a cancellation by the client. */
+/**
+ * Serves a stream until the node has lost its leader. The handler then ends, as after a cancellation by the
+ * client.
+ */
 async function serveWhileLed(serve: () => Promise<void>, { node, link }: CallContext): Promise<void> {
   await node.leader.require();
   const failure = new StreamFailure();

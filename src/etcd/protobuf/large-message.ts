@@ -1,6 +1,6 @@
 /**
- * Encodes a large message in steps, so that the event loop can run other work in between. etcd returns a range of any
- * size in one message, and encoding 300,000 records takes longer than an election timeout.
+ * Encodes a large message in steps, so that the event loop can run other work in between. etcd returns a
+ * range of any size in one message, and encoding 300,000 records takes longer than an election timeout.
  */
 
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -27,7 +27,10 @@ export function isSmallMessage<T>(draft: ResponseDraft<T> | PartialMessage<T>): 
   return encodingCost(draft) <= STEP_FIELDS;
 }
 
-/** Estimates the cost of encoding a value, as a number of fields. Stops counting once it exceeds `STEP_FIELDS`. */
+/**
+ * Estimates the cost of encoding a value, as a number of fields. Stops counting once it exceeds
+ * `STEP_FIELDS`.
+ */
 function encodingCost(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 1;
   if (isBytes(value)) return 1 + value.length / BYTES_PER_FIELD;
@@ -42,8 +45,8 @@ function encodingCost(value: unknown): number {
 }
 
 /**
- * A unit of encoding work: either consecutive values of one field that fit into one step (`items`), or one nested
- * message that needs several steps (`long`).
+ * A unit of encoding work: either consecutive values of one field that fit into one step (`items`), or one
+ * nested message that needs several steps (`long`).
  */
 type EncodingStep =
   | { readonly items: readonly unknown[] }
@@ -102,7 +105,10 @@ export async function encodeIncrementally<T>(
   return parts;
 }
 
-/** Encodes a message as JSON in steps. The returned parts, concatenated, are the UTF-8 text of `MessageType.toJson`. */
+/**
+ * Encodes a message as JSON in steps. The returned parts, concatenated, are the UTF-8 text of
+ * `MessageType.toJson`.
+ */
 export async function stringifyIncrementally<T>(
   type: MessageType<T>,
   draft: unknown,

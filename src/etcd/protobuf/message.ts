@@ -1,6 +1,6 @@
 /**
- * Defines Protocol Buffers messages as tables of fields. A message's TypeScript type, binary encoding and JSON form are
- * all derived from its table.
+ * Defines Protocol Buffers messages as tables of fields. A message's TypeScript type, binary encoding and
+ * JSON form are all derived from its table.
  *
  *   const KeyValue = message({ key: field(1, bytes), version: field(4, int64) });
  *   type KeyValue = MessageOf<typeof KeyValue>;    // { key: Uint8Array; version: number }
@@ -31,8 +31,8 @@ interface FieldDefinition<T> {
   readonly number: number;
   readonly type: FieldCodec<unknown, unknown>;
   /**
-   * `one` is a plain field, omitted if it has its default value. `optional` is an optional field, encoded whenever it
-   * is set, even to 0. `repeated` is a repeated field.
+   * `one` is a plain field, omitted if it has its default value. `optional` is an optional field, encoded
+   * whenever it is set, even to 0. `repeated` is a repeated field.
    */
   readonly rule: 'one' | 'maybe' | 'many';
   /** Never set at runtime. It only carries the type `T` for type inference. */
@@ -48,7 +48,9 @@ export function field<T>(number: number, type: FieldCodec<T>): FieldDefinition<T
   return { number, type, rule: 'one' };
 }
 
-/** Defines an optional field, which is undefined if absent. Used for nested messages and members of a `oneof`. */
+/**
+ * Defines an optional field, which is undefined if absent. Used for nested messages and members of a `oneof`.
+ */
 export function optional<T>(
   number: number,
   type: FieldCodec<T, PartialMessage<T>>,
@@ -69,7 +71,10 @@ export function message<F extends FieldDefinitions>(fields: F): MessageType<Deco
   return new MessageType(() => fields);
 }
 
-/** Defines a message that contains itself. TypeScript cannot infer such a type, so `T` must be given explicitly. */
+/**
+ * Defines a message that contains itself. TypeScript cannot infer such a type, so `T` must be given
+ * explicitly.
+ */
 export function recursiveMessage<T>(
   fields: () => { readonly [Name in keyof T]-?: FieldDefinition<T[Name]> },
   maxFields?: number,
@@ -156,7 +161,9 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
     return asMessage<T>(values);
   }
 
-  /** Converts a message to JSON. As in etcd, fields that are unset or have their default value are omitted. */
+  /**
+   * Converts a message to JSON. As in etcd, fields that are unset or have their default value are omitted.
+   */
   toJson(draft: PartialMessage<T>): { readonly [name: string]: Json } {
     const json: Record<string, Json> = {};
     for (const row of this.#fieldTable.all) {
@@ -169,8 +176,8 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   }
 
   /**
-   * Reads a message from JSON. Field names may be written as in the schema or in lowerCamelCase. Unknown fields are
-   * ignored.
+   * Reads a message from JSON. Field names may be written as in the schema or in lowerCamelCase. Unknown
+   * fields are ignored.
    */
   fromJson(json: Json): T {
     if (typeof json !== 'object' || json === null || Array.isArray(json)) {
@@ -207,8 +214,8 @@ export function valueToEncode(draft: unknown, { name, rule, type }: NamedField):
 }
 
 /**
- * Casts decoded values to the message type. This is safe because `T` matches the message's field table, and `values`
- * has an entry for every field in that table.
+ * Casts decoded values to the message type. This is safe because `T` matches the message's field table, and
+ * `values` has an entry for every field in that table.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function asMessage<T>(values: FieldValues): T {
@@ -218,7 +225,10 @@ function asMessage<T>(values: FieldValues): T {
 
 export interface NamedField extends FieldDefinition<unknown> {
   readonly name: string;
-  /** The tag that precedes each value of this field on the wire. It combines the field number and the wire type. */
+  /**
+   * The tag that precedes each value of this field on the wire. It combines the field number and the wire
+   * type.
+   */
   readonly tag: number;
 }
 
@@ -252,7 +262,9 @@ function chargeFieldLimit(limits: DecodeLimits): void {
   if (limits.fields < 0 || limits.items < 0 || limits.depth < 0) throw new TooManyFields();
 }
 
-/** Reads the length prefix of a field, and limits the reader to the field's bytes. Returns the previous limit. */
+/**
+ * Reads the length prefix of a field, and limits the reader to the field's bytes. Returns the previous limit.
+ */
 function enterNestedField(from: ProtobufReader): number {
   const outerEnd = from.len;
   const end = from.size() + from.pos;
@@ -262,8 +274,8 @@ function enterNestedField(from: ProtobufReader): number {
 }
 
 /**
- * Skips an unknown field. Groups (wire type 3) are rejected: etcd does not use them, and the fields inside a group
- * would not count against `MAX_FIELDS`.
+ * Skips an unknown field. Groups (wire type 3) are rejected: etcd does not use them, and the fields inside a
+ * group would not count against `MAX_FIELDS`.
  */
 function skipField(from: ProtobufReader, wireType: number): void {
   if (wireType === 3) throw new MalformedMessage('groups are not supported');

@@ -1,6 +1,7 @@
 /**
- * Parts of a response that are not kept in memory. etcd returns a range of any size in one message, so such a part is
- * read while it is sent. Protocol Buffers puts the length before a message, so there the part is read twice.
+ * Parts of a response that are not kept in memory. etcd returns a range of any size in one message, so such a
+ * part is read while it is sent. Protocol Buffers puts the length before a message, so there the part is read
+ * twice.
  */
 
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -23,7 +24,9 @@ export async function toList<Item>(items: readonly Item[] | StreamedItems<Item>)
   return list;
 }
 
-/** Like `PartialMessage`, but a nested message or a list may be streamed. It must then have at least one item. */
+/**
+ * Like `PartialMessage`, but a nested message or a list may be streamed. It must then have at least one item.
+ */
 export type ResponseDraft<T> = T extends Uint8Array | string | number | bigint | boolean
   ? T
   : T extends readonly (infer Item)[]

@@ -1,19 +1,24 @@
 /**
- * The field types, each with its binary and its JSON encoding (https://protobuf.dev/programming-guides/json). In JSON,
- * 64-bit integers are strings, bytes are base64, and enum values are names.
+ * The field types, each with its binary and its JSON encoding (https://protobuf.dev/programming-guides/json).
+ * In JSON, 64-bit integers are strings, bytes are base64, and enum values are names.
  */
 import { MalformedMessage, type ProtobufReader, type ProtobufWriter, type WireType } from './wire.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-/** The remaining limits while a request is decoded: how many more fields, list items and nesting levels it may have. */
+/**
+ * The remaining limits while a request is decoded: how many more fields, list items and nesting levels it may
+ * have.
+ */
 export interface DecodeLimits {
   fields: number;
   items: number;
   depth: number;
 }
 
-/** The codec of a field type. `T` is the type of a decoded value, and `D` is the type that encoding accepts. */
+/**
+ * The codec of a field type. `T` is the type of a decoded value, and `D` is the type that encoding accepts.
+ */
 export interface FieldCodec<T, D = T> {
   readonly wire: WireType;
   /** The default value, which a field has if it is missing from a message; undefined for nested messages. */
@@ -28,8 +33,9 @@ export interface FieldCodec<T, D = T> {
 }
 
 /**
- * A 64-bit integer that is decoded as a `number`. Used for revisions, counts and times, which never reach 2^53 - 1. A
- * value beyond ±(2^53 - 1) is decoded as that bound, so it compares with them as the exact value does.
+ * A 64-bit integer that is decoded as a `number`. Used for revisions, counts and times, which never reach
+ * 2^53 - 1. A value beyond ±(2^53 - 1) is decoded as that bound, so it compares with them as the exact value
+ * does.
  */
 export const int64: FieldCodec<number> = {
   wire: 0,
@@ -129,7 +135,9 @@ export const string: FieldCodec<string> = {
 
 export const UNKNOWN_VALUE = 'UNRECOGNIZED';
 
-/** Defines an enum whose values are `names`, numbered from 0. Any other number is decoded as `UNKNOWN_VALUE`. */
+/**
+ * Defines an enum whose values are `names`, numbered from 0. Any other number is decoded as `UNKNOWN_VALUE`.
+ */
 export function enumOf<const Names extends readonly [string, ...string[]]>(
   names: Names,
 ): FieldCodec<Names[number] | typeof UNKNOWN_VALUE> {

@@ -1,6 +1,6 @@
 /**
- * Reads and writes the Protocol Buffers wire format (https://protobuf.dev/programming-guides/encoding) with the package
- * protobufjs.
+ * Reads and writes the Protocol Buffers wire format (https://protobuf.dev/programming-guides/encoding) with
+ * the package protobufjs.
  */
 import protobuf from 'protobufjs/minimal.js';
 
@@ -25,9 +25,15 @@ export class MalformedMessage extends Error {}
 /** Thrown if a message has more fields than `MAX_FIELDS` or more nesting levels than `MAX_DEPTH`. */
 export class TooManyFields extends Error {}
 
-/** Maximum number of fields in a request, including nested fields and list items. Decoding this many takes about 3 ms. */
+/**
+ * Maximum number of fields in a request, including nested fields and list items. Decoding this many takes
+ * about 3 ms.
+ */
 export const MAX_FIELDS = 16_384;
-/** The same for a transaction. A put has four fields, so this is enough for the most operations that a node accepts. */
+/**
+ * The same for a transaction. A put has four fields, so this is enough for the most operations that a node
+ * accepts.
+ */
 export const MAX_TXN_FIELDS = 163_840;
 /** Maximum nesting depth of a request. Each of the 129 levels of a transaction adds two, or three in JSON. */
 export const MAX_DEPTH = 400;

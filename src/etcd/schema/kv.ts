@@ -1,5 +1,6 @@
 /**
- * Messages of the service `etcdserverpb.KV` and the package `mvccpb`. Field names and numbers are the same as in etcd.
+ * Messages of the service `etcdserverpb.KV` and the package `mvccpb`. Field names and numbers are the same as
+ * in etcd.
  */
 import {
   field,

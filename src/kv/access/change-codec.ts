@@ -1,6 +1,7 @@
 /**
- * The format of a list of changes: a JSON array of `AccessChange` objects, in Latin-1. A whole state is stored as the
- * changes that build it. Every node must accept the same lists, so a later version must not make this check stricter.
+ * The format of a list of changes: a JSON array of `AccessChange` objects, in Latin-1. A whole state is
+ * stored as the changes that build it. Every node must accept the same lists, so a later version must not
+ * make this check stricter.
  */
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
@@ -10,7 +11,10 @@ type Check = (value: unknown) => boolean;
 
 /** A name is shorter than the longest principal, so a principal that was truncated matches no user. */
 const NAME = /^(?=.{1,790}$)(?:[!$&-)+-~]|%[0-9A-F]{2})+$/u;
-/** A hash of server/access/authentication/passwords.ts, or one of bcrypt that takes at most about a second to verify. */
+/**
+ * A hash of server/access/authentication/passwords.ts, or one of bcrypt that takes at most about a second to
+ * verify.
+ */
 const PASSWORD_HASH = /^(?:scrypt1\$[\w-]{22}\$[\w-]{43}|\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53})$/u;
 
 export function isAccessName(value: unknown): value is string {

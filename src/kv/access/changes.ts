@@ -1,4 +1,7 @@
-/** The changes of users, roles, tokens and revocations. Most are a method of etcd's Auth service, with its rules. */
+/**
+ * The changes of users, roles, tokens and revocations. Most are a method of etcd's Auth service, with its
+ * rules.
+ */
 import type { AccessToken, Grant } from './rules.ts';
 
 export type AccessChange =

@@ -1,6 +1,7 @@
 /**
- * Names the certificate, token or password with which a request was made. The name is no secret. It travels with each
- * write into the log, so that the state machine can reject a write whose credential was revoked before it.
+ * Names the certificate, token or password with which a request was made. The name is no secret. It travels
+ * with each write into the log, so that the state machine can reject a write whose credential was revoked
+ * before it.
  *
  *   certificate:1F,0A    the serial numbers of a certificate and of its intermediate CAs
  *   root:1F              the same for a certificate named root from the CA for peers, which has all permissions
@@ -50,7 +51,9 @@ export function isCertificate(credential: CredentialId): boolean {
   return credential.startsWith('certificate:') || isRootCertificate(credential);
 }
 
-/** Whether the credential of the user `name` has been revoked, deleted or replaced. Expiry is not considered. */
+/**
+ * Whether the credential of the user `name` has been revoked, deleted or replaced. Expiry is not considered.
+ */
 export function isRevoked(rules: AccessRules, name: string, credential: CredentialId): boolean {
   if (credential === '') return false;
   const id = credential.slice(credential.indexOf(':') + 1);

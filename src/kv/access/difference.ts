@@ -2,7 +2,10 @@
 import type { AccessChange } from './changes.ts';
 import { type AccessRules, NO_RULES, ROOT, type Role, type User } from './rules.ts';
 
-/** Returns changes, in an order that `applyChanges` accepts. Revocations of certificates and `usesTls` are never undone. */
+/**
+ * Returns changes, in an order that `applyChanges` accepts. Revocations of certificates and `usesTls` are
+ * never undone.
+ */
 export function diffRules(from: AccessRules, to: AccessRules): readonly AccessChange[] {
   return [...changesBetween(from, to)];
 }
@@ -48,7 +51,8 @@ function* tokenChanges(from: AccessRules['tokens'], to: AccessRules['tokens']): 
 
 function* removals(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
   for (const user of from.users.keys()) if (!to.users.has(user)) yield { type: 'deleteUser', user };
-  // The role root has all permissions whether or not it was added, and deleting it would take it from its users.
+  // The role root has all permissions whether or not it was added, and deleting it would take it from its
+  // users.
   for (const role of from.roles.keys()) {
     if (role !== ROOT && !to.roles.has(role)) yield { type: 'deleteRole', role };
   }

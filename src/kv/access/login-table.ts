@@ -5,7 +5,10 @@ import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashLogin } from '../digest/state-hash.ts';
 
-/** A user gets a further row only while it has fewer rows than are free. The limit must be the same on every node. */
+/**
+ * A user gets a further row only while it has fewer rows than are free. The limit must be the same on every
+ * node.
+ */
 export const MAX_LOGINS = 100_000;
 
 type LoginRow = TableRows['logins'];

@@ -16,7 +16,10 @@ export interface Permissions {
   readonly granted: readonly AccessPermission[];
   /** Returns why a request that needs the permissions in `required` is rejected, or null if it is allowed. */
   check(required: readonly AccessPermission[]): AccessDenial | null;
-  /** Returns the end of a granted range that contains `key`: null if it has no end, and `key` if there is no such range. */
+  /**
+   * Returns the end of a granted range that contains `key`: null if it has no end, and `key` if there is no
+   * such range.
+   */
   endOfGrantAt(permission: KeyPermission, key: string): string | null;
 }
 
@@ -50,7 +53,10 @@ export function grantToPermissions(grant: Grant): readonly AccessPermission[] {
 
 type RoleKeys = Readonly<Record<KeyPermission, KeyRangeSet>>;
 
-/** The keys of a role are merged once for all its users, and for all versions of the rules that leave it unchanged. */
+/**
+ * The keys of a role are merged once for all its users, and for all versions of the rules that leave it
+ * unchanged.
+ */
 const keysByRole = new WeakMap<Role, RoleKeys>();
 
 function keysOf(role: Role): RoleKeys {
@@ -64,7 +70,10 @@ function keysOf(role: Role): RoleKeys {
   return merged;
 }
 
-/** Roles may cover a range together. In each round of a check, every role cuts off the beginning that it covers. */
+/**
+ * Roles may cover a range together. In each round of a check, every role cuts off the beginning that it
+ * covers.
+ */
 const MAX_ROUNDS = 8;
 
 /** The permissions of a user who does not have the permission `all`. */

@@ -1,8 +1,10 @@
 /**
- * Lists the permissions that each request needs. A request that reveals anything about a key needs the permission to read that
- * key. There is one exception: a principal that may only write a key can learn whether the key exists (SECURITY.md).
+ * Lists the permissions that each request needs. A request that reveals anything about a key needs the
+ * permission to read that key. There is one exception: a principal that may only write a key can learn
+ * whether the key exists (SECURITY.md).
  *
- * The permissions follow from the operation's description: who may send it, and which keys it touches (ops/touched-keys.ts).
+ * The permissions follow from the operation's description: who may send it, and which keys it touches
+ * (ops/touched-keys.ts).
  *
  *   request                           permissions needed
  *   write with a condition            write and read: a CONFLICT returns the current record
@@ -51,7 +53,10 @@ export function requiredPermissionsForQuery(query: AnyQuery): readonly AccessPer
     : REQUIRED_PERMISSIONS[spec.permission];
 }
 
-/** Returns the permissions that a watch needs. The permission to read the keys also covers their previous values in events. */
+/**
+ * Returns the permissions that a watch needs. The permission to read the keys also covers their previous
+ * values in events.
+ */
 export function requiredPermissionsForWatch(keys: TextRange): readonly AccessPermission[] {
   return [{ permission: 'read', keys }];
 }

@@ -1,4 +1,7 @@
-/** The grants of one version of a role. They keep the order of their addition, in which etcd lists those of one key. */
+/**
+ * The grants of one version of a role. They keep the order of their addition, in which etcd lists those of
+ * one key.
+ */
 import type { Grant, Role } from './rules.ts';
 import { SortedMap } from './sorted-map.ts';
 

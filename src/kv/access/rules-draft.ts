@@ -1,6 +1,6 @@
 /**
- * Applies changes to a version of the rules. The new version shares everything else with the old one, so a change
- * costs what it adds and removes, however large the rules are.
+ * Applies changes to a version of the rules. The new version shares everything else with the old one, so a
+ * change costs what it adds and removes, however large the rules are.
  */
 import { invariant, unreachable } from '../../base/assert.ts';
 import type { AccessChange, ChangeRejection, ChangeRejectionReason } from './changes.ts';
@@ -19,8 +19,8 @@ import {
 import { SortedMap, SortedSet } from './sorted-map.ts';
 
 /**
- * Receives each item that the rules gain (1) or lose (-1). An item is one of the changes that build the rules from none
- * (`diffRules`).
+ * Receives each item that the rules gain (1) or lose (-1). An item is one of the changes that build the rules
+ * from none (`diffRules`).
  */
 export type ItemListener = (sign: 1 | -1, item: AccessChange) => void;
 

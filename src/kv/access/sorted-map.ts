@@ -1,7 +1,7 @@
 /**
- * An immutable map and set, sorted by key. A change returns a new version in logarithmic time, which shares all other
- * nodes with the old one. The tree is weight-balanced, with the parameters of Hirai and Yamamoto ("Balancing
- * weight-balanced trees", 2011).
+ * An immutable map and set, sorted by key. A change returns a new version in logarithmic time, which shares
+ * all other nodes with the old one. The tree is weight-balanced, with the parameters of Hirai and Yamamoto
+ * ("Balancing weight-balanced trees", 2011).
  */
 interface Entry<Value> {
   readonly key: string;

@@ -1,5 +1,6 @@
 /**
- * Everything that the state machine takes and returns: the operations of `src/ops`, the queries, and their responses.
+ * Everything that the state machine takes and returns: the operations of `src/ops`, the queries, and their
+ * responses.
  */
 import type { Failure } from '../../ops/failures.ts';
 import type { ReadTxn, TxnResponse } from '../../ops/index.ts';

@@ -16,7 +16,8 @@ export function userNameOf(principal: Principal): string | null {
 
 /**
  * Maps a principal to its quota weight. A principal of weight n gets n times the usual share of a shared
- * resource. Weights help when many clients have one identity, for example one access token. The default weight is 1.
+ * resource. Weights help when many clients have one identity, for example one access token. The default
+ * weight is 1.
  */
 export type PrincipalWeights = ReadonlyMap<Principal, number>;
 
@@ -25,8 +26,8 @@ export function quotaWeightOf(weights: PrincipalWeights | undefined, principal: 
 }
 
 /**
- * Whether the client identity `principal` may use a resource, such as a session, that `owner` created. The identity
- * `node` may use any resource. Clients without a login all count as one owner, because their IP
+ * Whether the client identity `principal` may use a resource, such as a session, that `owner` created. The
+ * identity `node` may use any resource. Clients without a login all count as one owner, because their IP
  * addresses may change. Only a session's secret id keeps these clients from using each other's sessions.
  */
 export function isSameOwner(principal: Principal, owner: Principal): boolean {

@@ -8,11 +8,14 @@ export interface CommittedRequest extends SenderIdentity {
   /** The request's number within its session, from 1. Requests may arrive in any order. */
   readonly sequence: number;
   /**
-   * The client acknowledges that it has received the responses to all requests of its session up to this sequence
-   * number. Always less than `sequence`; 0 acknowledges nothing.
+   * The client acknowledges that it has received the responses to all requests of its session up to this
+   * sequence number. Always less than `sequence`; 0 acknowledges nothing.
    */
   readonly acknowledgedThrough: number;
-  /** The client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). @default 1 */
+  /**
+   * The client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`).
+   * @default 1
+   */
   readonly weight?: number;
   readonly operation: Operation;
 }

@@ -1,6 +1,7 @@
 /**
- * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the rows and
- * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
+ * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the
+ * rows and `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of
+ * `TableRows`.
  */
 import type { KeyLifetime } from '../../ops/records.ts';
 import type {
@@ -27,7 +28,9 @@ export interface ScalarsRow {
 export interface ClusterOrigin {
   /** The revision at which the cluster began. It has issued every higher fencing token, and no other. */
   readonly revision: Revision;
-  /** Added to each generated lease or session id, so that two restores of one backup generate different ids. */
+  /**
+   * Added to each generated lease or session id, so that two restores of one backup generate different ids.
+   */
   readonly idOffset: bigint;
 }
 
@@ -36,14 +39,17 @@ export interface ImportProgress {
   readonly phase: 'running' | 'finished' | 'aborted';
   readonly id: bigint;
   readonly batchCount: number;
-  /** While the import runs, the highest revision of its records. Afterwards, the last one before history begins. */
+  /**
+   * While the import runs, the highest revision of its records. Afterwards, the last one before history
+   * begins.
+   */
   readonly revision: Revision;
 }
 
 /**
- * The snapshot row types of each table. If you add a table to `KvTables`, the compiler requires an entry here. The
- * compiler then also makes you handle the new rows in `capture.ts`, in `restore.ts` and in the snapshot codec in
- * `wire`.
+ * The snapshot row types of each table. If you add a table to `KvTables`, the compiler requires an entry
+ * here. The compiler then also makes you handle the new rows in `capture.ts`, in `restore.ts` and in the
+ * snapshot codec in `wire`.
  */
 export interface TableRows {
   readonly leases: { readonly type: 'lease'; readonly principal: Principal } & LeaseFields;
@@ -51,7 +57,10 @@ export interface TableRows {
   readonly leaseLimit: { readonly type: 'leaseLimit'; readonly maxLeases: number };
   readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
-  /** The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never changed. */
+  /**
+   * The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never
+   * changed.
+   */
   readonly access: { readonly type: 'access'; readonly revision: number; readonly changes: Bytes };
   /** See `loginRenew`. `deadlineMs` is the cluster time from which the row may be removed. */
   readonly logins: {
@@ -61,7 +70,10 @@ export interface TableRows {
     readonly expiresAtMs: number;
     readonly deadlineMs: number;
   };
-  /** The fields are those of `eventLogWrite`. The rows of one kind are in the order in which they were written. */
+  /**
+   * The fields are those of `eventLogWrite`. The rows of one kind are in the order in which they were
+   * written.
+   */
   readonly eventLog: {
     readonly type: 'eventLog';
     readonly kind: number;
@@ -70,11 +82,14 @@ export interface TableRows {
   };
   /** Missing if no import has ever begun. */
   readonly imports: { readonly type: 'import' } & ImportProgress;
-  /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
+  /**
+   * The starting point for replaying `history`: the records as they were just before the oldest readable
+   * revision.
+   */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**
-   * All changes from the oldest readable revision on, in order. Replaying them on top of `records` rebuilds both the
-   * current state and the history.
+   * All changes from the oldest readable revision on, in order. Replaying them on top of `records` rebuilds
+   * both the current state and the history.
    */
   readonly history: PutRow | DeleteRow;
 }
@@ -106,8 +121,8 @@ interface SessionRow extends SessionScalars {
 }
 
 /**
- * A snapshot row for one response that a session stores. It comes after the row of its session. `response` is null if
- * the request was canceled by a `resolve` operation.
+ * A snapshot row for one response that a session stores. It comes after the row of its session. `response` is
+ * null if the request was canceled by a `resolve` operation.
  */
 interface StoredResponseRow {
   readonly type: 'storedResponse';

@@ -1,8 +1,14 @@
-/** The limits of a state machine. They must be the same on every node, because they decide which requests are rejected. */
+/**
+ * The limits of a state machine. They must be the same on every node, because they decide which requests are
+ * rejected.
+ */
 export interface StateLimits {
   /** The size of one response (ops/response-size.ts). A response's only record does not count. */
   readonly maxResponseBytes: number;
-  /** A transaction that has read more than this (`WorkCounters.readBytes`) fails at its next comparison or read. */
+  /**
+   * A transaction that has read more than this (`WorkCounters.readBytes`) fails at its next comparison or
+   * read.
+   */
   readonly maxTxnReadBytes: number;
   /** sessions/session-table.ts explains these four. */
   readonly maxSessions: number;

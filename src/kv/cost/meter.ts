@@ -1,6 +1,6 @@
 /**
- * Counts the work of a state machine. The data structures charge it where they hash, compare, read or store bytes, so
- * an operation is counted without knowing of it.
+ * Counts the work of a state machine. The data structures charge it where they hash, compare, read or store
+ * bytes, so an operation is counted without knowing of it.
  *
  *   figure    same on every node?                        decides
  *   workUs    no: a value may be on one node's disk      when a node pauses for other work
@@ -35,8 +35,8 @@ export const MIN_STEP_US = 2;
 /** A loop over parts of unknown cost yields after this much work. */
 const FULL_STEP_US = 16;
 /**
- * An entry pauses between two requests, or two jobs, after this much work. A full batch of small puts needs less, which
- * matters because reads and new writes wait while an entry is partly applied.
+ * An entry pauses between two requests, or two jobs, after this much work. A full batch of small puts needs
+ * less, which matters because reads and new writes wait while an entry is partly applied.
  */
 export const YIELD_THRESHOLD_US = 8_192;
 /** What reading a record counts, in addition to its key and value. */
@@ -52,7 +52,9 @@ export class WorkCounters {
 export class WorkMeter {
   #workUs = 0;
   #stepBeganAtUs = 0;
-  /** Work outside a step, such as reading for a snapshot or a watch, is counted in a tally that has no reader. */
+  /**
+   * Work outside a step, such as reading for a snapshot or a watch, is counted in a tally that has no reader.
+   */
   #tally = new WorkCounters();
 
   /** All work since the state machine was created. */
@@ -93,7 +95,10 @@ export class WorkMeter {
     this.#workUs += costUs;
   }
 
-  /** Counts a record that is examined. Neither the call nor `bytes` may depend on the node that applies the entry. */
+  /**
+   * Counts a record that is examined. Neither the call nor `bytes` may depend on the node that applies the
+   * entry.
+   */
   countRead(bytes: number): void {
     this.#tally.readBytes += READ_RECORD_BYTES + bytes;
     this.#workUs += COST_US.row;

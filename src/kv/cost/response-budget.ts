@@ -1,6 +1,7 @@
 /**
- * Limits the size of a response. A node builds each response whole, sends it in one frame, and may store it in a
- * session. Without a limit, a get that names a large key a thousand times could stall the leader until it is deposed.
+ * Limits the size of a response. A node builds each response whole, sends it in one frame, and may store it
+ * in a session. Without a limit, a get that names a large key a thousand times could stall the leader until
+ * it is deposed.
  */
 import { ResponseSize } from '../../ops/response-size.ts';
 import type { StepFailure } from '../contract/operation-and-query-types.ts';
@@ -23,7 +24,9 @@ export class ResponseBudget {
     return this.#size.bytes;
   }
 
-  /** Counts a response or a part of it. Returns a failure if the response is now too large; otherwise null. */
+  /**
+   * Counts a response or a part of it. Returns a failure if the response is now too large; otherwise null.
+   */
   add(part: unknown): ResultTooLarge | null {
     const { bytes, recordCount, recordBytes } = this.#size.add(part);
     // A value may be larger than the limit, and must still be readable.

@@ -1,7 +1,7 @@
 /**
  * Encodes a response as canonical bytes, which are used only to hash the response. Each value
- * is a type tag followed by its content; lists and objects begin with their length. Object fields are sorted by name,
- * so that the encoding does not depend on how the object was built.
+ * is a type tag followed by its content; lists and objects begin with their length. Object fields are sorted
+ * by name, so that the encoding does not depend on how the object was built.
  */
 import { InvariantError } from '../../base/assert.ts';
 import type { KvRecord } from '../../ops/records.ts';
@@ -21,8 +21,8 @@ const TAG = {
 } as const;
 const INITIAL_BUFFER_BYTES = 1_024;
 /**
- * If the encoder's buffer has grown beyond this many bytes, the next smaller `write` replaces it. Otherwise each encoder could
- * retain 16 MiB after one large response.
+ * If the encoder's buffer has grown beyond this many bytes, the next smaller `write` replaces it. Otherwise
+ * each encoder could retain 16 MiB after one large response.
  */
 const MAX_RETAINED_BYTES = 1 << 20;
 
@@ -38,8 +38,8 @@ export class CanonicalEncoder {
   #buffer = new Uint8Array(this.#view.buffer);
   #length = 0;
   /**
-   * Cache of sorted and encoded field names, keyed by an object's list of field names. The cache pays off because one
-   * response may contain ten thousand results that all have the same fields.
+   * Cache of sorted and encoded field names, keyed by an object's list of field names. The cache pays off
+   * because one response may contain ten thousand results that all have the same fields.
    */
   readonly #fields = new Map<string, readonly EncodedFieldName[]>();
 
@@ -154,8 +154,8 @@ export class CanonicalEncoder {
   }
 
   /**
-   * Writes a tag, reserves `count` bytes after it and returns their offset. May replace `#view` with a larger buffer,
-   * so read `#view` only after this call.
+   * Writes a tag, reserves `count` bytes after it and returns their offset. May replace `#view` with a larger
+   * buffer, so read `#view` only after this call.
    */
   #writeTag(tag: number, count: number): number {
     const at = this.#reserveBytes(1 + count);

@@ -1,10 +1,10 @@
 /**
- * MurmurHash3_x86_128 (Austin Appleby, public domain), which needs only 32-bit multiplications. Input is passed to
- * `absorb` in parts. Each part is hashed with its length, using the previous hash as the seed. So splitting the same
- * bytes differently gives a different hash.
+ * MurmurHash3_x86_128 (Austin Appleby, public domain), which needs only 32-bit multiplications. Input is
+ * passed to `absorb` in parts. Each part is hashed with its length, using the previous hash as the seed. So
+ * splitting the same bytes differently gives a different hash.
  *
- * The hash detects accidents such as a lost or altered record. It does not resist an attacker who chooses the bytes.
- * Hashing 256 bytes takes 0.13 µs through a DataView, and 0.22 µs byte by byte.
+ * The hash detects accidents such as a lost or altered record. It does not resist an attacker who chooses the
+ * bytes. Hashing 256 bytes takes 0.13 µs through a DataView, and 0.22 µs byte by byte.
  */
 
 /** A 128-bit hash as four 32-bit words. */
@@ -38,7 +38,8 @@ export class Murmur128 implements Hash128 {
     const end = offset + length;
     const tail = end - (length % BLOCK_BYTES);
     this.#absorbBlocks(view, offset, tail);
-    // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash unchanged.
+    // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash
+    // unchanged.
     this.a ^= mixA(wordAt(view, tail, end));
     this.b ^= mixB(wordAt(view, tail + 4, end));
     this.c ^= mixC(wordAt(view, tail + 8, end));
@@ -46,7 +47,9 @@ export class Murmur128 implements Hash128 {
     this.#finalize(length);
   }
 
-  /** The loop has a function of its own, so that V8 inlines its calls even if most inputs so far were short. */
+  /**
+   * The loop has a function of its own, so that V8 inlines its calls even if most inputs so far were short.
+   */
   #absorbBlocks(view: DataView, offset: number, tail: number): void {
     let { a, b, c, d } = this;
     for (let at = offset; at < tail; at += BLOCK_BYTES) {

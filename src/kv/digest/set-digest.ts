@@ -1,7 +1,7 @@
 /**
- * An incremental hash of a set: the sum of the hashes of its members, computed separately for each of the four 32-bit
- * words. Members can be added and removed in any order; the result depends only on what the set contains (AdHash;
- * Bellare and Micciancio, 1997).
+ * An incremental hash of a set: the sum of the hashes of its members, computed separately for each of the
+ * four 32-bit words. Members can be added and removed in any order; the result depends only on what the set
+ * contains (AdHash; Bellare and Micciancio, 1997).
  */
 import type { Hash128 } from './murmur128.ts';
 
@@ -19,8 +19,8 @@ export class SetDigest implements Hash128 {
   }
 
   /**
-   * Adds a hash multiplied by a factor derived from the member's position, `position`. This makes the sum depend on the
-   * order of the members. The factor is odd, so the multiplication loses no bits.
+   * Adds a hash multiplied by a factor derived from the member's position, `position`. This makes the sum
+   * depend on the order of the members. The factor is odd, so the multiplication loses no bits.
    */
   addWeighted({ a, b, c, d }: Hash128, position: number): void {
     const factor = 2 * position + 1;

@@ -1,7 +1,7 @@
 /**
- * Defines what is hashed for the digest of the state. Each kind of row has its own hash seed, so that a lease and a
- * session, for example, hash differently even if their bytes are equal. All nodes must hash the same way, so any change
- * here must increase `STATE_DIGEST_FORMAT`.
+ * Defines what is hashed for the digest of the state. Each kind of row has its own hash seed, so that a lease
+ * and a session, for example, hash differently even if their bytes are equal. All nodes must hash the same
+ * way, so any change here must increase `STATE_DIGEST_FORMAT`.
  */
 import { isMapped } from '../../base/mapped-bytes.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -17,8 +17,8 @@ import type { CanonicalEncoder } from './canonical-encoder.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 
 /**
- * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
- * digests only if they have the same version.
+ * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare
+ * their digests only if they have the same version.
  */
 export const STATE_DIGEST_FORMAT = 5;
 
@@ -43,10 +43,15 @@ const SEEDS = {
   login: 17,
 } as const;
 
-/** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or deadline. */
+/**
+ * Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or
+ * deadline.
+ */
 const RECORD_NUMBERS_BYTES = 32;
 const SCALARS_BYTES = 40;
-/** Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion. */
+/**
+ * Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion.
+ */
 const REMOVAL_BYTES = 24;
 
 type RecordFields = Omit<KvRecord, 'value'>;
@@ -55,14 +60,14 @@ export class RecordHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(RECORD_NUMBERS_BYTES));
   /**
-   * A cached DataView of the most recently hashed buffer. The cache pays off because consecutive keys and values often
-   * share a buffer, and creating a DataView costs half as much as the hashing itself.
+   * A cached DataView of the most recently hashed buffer. The cache pays off because consecutive keys and
+   * values often share a buffer, and creating a DataView costs half as much as the hashing itself.
    */
   #view: DataView = new DataView(new ArrayBuffer(0));
 
   /**
-   * Returns the hash of a record: the hash of its value, XOR the hash of its other fields. The result is overwritten by
-   * the next call.
+   * Returns the hash of a record: the hash of its value, XOR the hash of its other fields. The result is
+   * overwritten by the next call.
    */
   hash(record: KvRecord): Hash128 {
     this.#murmur.start(SEEDS.value);
@@ -70,7 +75,10 @@ export class RecordHasher {
     return this.#xorWithFields(this.#murmur, record);
   }
 
-  /** Like `hash(after)`, for a record with the same value as `before`. It needs the hash of `before`, but no value. */
+  /**
+   * Like `hash(after)`, for a record with the same value as `before`. It needs the hash of `before`, but no
+   * value.
+   */
   rehash(hash: Hash128, before: RecordFields, after: RecordFields): Hash128 {
     return this.#xorWithFields(this.#xorWithFields(hash, before), after);
   }
@@ -115,7 +123,10 @@ export class RecordHasher {
 const HASH_BYTES = 16;
 const encoder = new TextEncoder();
 
-/** Returns the hash of a client identity. A table computes it once and reuses it for all rows that the client owns. */
+/**
+ * Returns the hash of a client identity. A table computes it once and reuses it for all rows that the client
+ * owns.
+ */
 export function hashPrincipal(principal: Principal): Hash128 {
   return hashText(SEEDS.principal, principal);
 }
@@ -134,9 +145,9 @@ export class FenceHasher {
   readonly #principal = new DataView(new ArrayBuffer(HASH_BYTES));
 
   /**
-   * Hashes one fence: the rule that writes under the key prefix `prefix` need a lock's fencing token. `waitQueue` is
-   * the key prefix of that lock's wait queue, and `principal` is the hash of the client identity that set the rule. The
-   * next call overwrites the returned object.
+   * Hashes one fence: the rule that writes under the key prefix `prefix` need a lock's fencing token.
+   * `waitQueue` is the key prefix of that lock's wait queue, and `principal` is the hash of the client
+   * identity that set the rule. The next call overwrites the returned object.
    */
   hash(prefix: Bytes, waitQueue: Bytes, principal: Hash128): Hash128 {
     this.#murmur.start(SEEDS.fence);

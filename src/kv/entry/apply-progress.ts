@@ -1,6 +1,6 @@
 /**
- * Tracks how far the log is applied: the current entry, the current operation within it, and the store's revision. The
- * subclass `KvState` adds the tables that hold the data.
+ * Tracks how far the log is applied: the current entry, the current operation within it, and the store's
+ * revision. The subclass `KvState` adds the tables that hold the data.
  */
 
 import { invariant } from '../../base/assert.ts';
@@ -19,13 +19,15 @@ type RequestSender = Pick<CommittedRequest, 'principal' | 'weight'>;
 const OWN_REQUEST: RequestSender = { principal: 'node' };
 
 /**
- * A generated lease or session id stores the request's position within its log entry in this many low bits. The higher
- * bits store the entry's index.
+ * A generated lease or session id stores the request's position within its log entry in this many low bits.
+ * The higher bits store the entry's index.
  */
 const ORDINAL_BITS = 20n;
 /** Marks an id that replaces a generated id which was taken. Such an id is never 0. */
 const SPARE_IDS = 1n << 62n;
-/** The multiplier of Knuth's generator MMIX. With any odd increment, the generator visits every 62-bit number. */
+/**
+ * The multiplier of Knuth's generator MMIX. With any odd increment, the generator visits every 62-bit number.
+ */
 const MULTIPLIER = 6_364_136_223_846_793_005n;
 
 /** The part of the state that an operation needs: the apply progress and the given tables. */
@@ -75,12 +77,17 @@ export class ApplyProgress {
     return this.#permissions;
   }
 
-  /** The current client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). */
+  /**
+   * The current client's quota weight. A client with weight n gets n times the usual quota
+   * (`PrincipalWeights`).
+   */
   get weight(): number {
     return this.#weight;
   }
 
-  /** The revision of the last change. The response to an operation that changes nothing carries this revision. */
+  /**
+   * The revision of the last change. The response to an operation that changes nothing carries this revision.
+   */
   get revision(): Revision {
     return this.#revision;
   }
@@ -106,9 +113,9 @@ export class ApplyProgress {
   }
 
   /**
-   * Starts an operation. `ordinal` is the operation's position within the log entry. `valueMode` says whether the
-   * response needs the bytes of record values, only their lengths, or neither. `permissions` is null if the sender may do
-   * everything.
+   * Starts an operation. `ordinal` is the operation's position within the log entry. `valueMode` says whether
+   * the response needs the bytes of record values, only their lengths, or neither. `permissions` is null if
+   * the sender may do everything.
    */
   beginOperation(
     ordinal: number,
@@ -124,15 +131,17 @@ export class ApplyProgress {
     this.#changed = false;
   }
 
-  /** Defers the remaining work of a large change, such as a range delete, so that it can be executed in steps. */
+  /**
+   * Defers the remaining work of a large change, such as a range delete, so that it can be executed in steps.
+   */
   deferWork(rest: Iterable<unknown>): void {
     invariant(this.#deferredWork === null, 'deferred work must finish before the next change');
     this.#deferredWork = rest;
   }
 
   /**
-   * Returns and clears the deferred work of the last change, such as the deletions of a range delete; null if there is
-   * none. The caller must run that work before it reads or changes the state again.
+   * Returns and clears the deferred work of the last change, such as the deletions of a range delete; null if
+   * there is none. The caller must run that work before it reads or changes the state again.
    */
   takeDeferredWork(): Iterable<unknown> | null {
     const rest = this.#deferredWork;
@@ -141,16 +150,18 @@ export class ApplyProgress {
   }
 
   /**
-   * Makes the next change of a record create another revision, even if the current operation has already created one.
+   * Makes the next change of a record create another revision, even if the current operation has already
+   * created one.
    */
   startNewRevision(): void {
     this.#changed = false;
   }
 
   /**
-   * Generates a lease or session id from the entry's index and the operation's position in the entry. If that id is
-   * taken (clients may choose their own ids), draws others from a sequence that depends on the entry's timestamp. If it
-   * tried the following ids instead, a client could take a long run of them, and every grant would walk that run.
+   * Generates a lease or session id from the entry's index and the operation's position in the entry. If that
+   * id is taken (clients may choose their own ids), draws others from a sequence that depends on the entry's
+   * timestamp. If it tried the following ids instead, a client could take a long run of them, and every grant
+   * would walk that run.
    */
   generateLeaseOrSessionId(isTaken: (id: bigint) => boolean): bigint {
     let id = this.#origin.idOffset + (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
@@ -174,14 +185,16 @@ export class ApplyProgress {
     this.#revision = revision;
   }
 
-  /** The revision that the current operation's next change will get. Reading it does not create that revision. */
+  /**
+   * The revision that the current operation's next change will get. Reading it does not create that revision.
+   */
   get nextRevision(): Revision {
     return this.#changed ? this.#revision : this.#revision + 1;
   }
 
   /**
-   * Returns the revision for a change of a record. The first call in an operation increments the store's revision;
-   * later calls return the same revision.
+   * Returns the revision for a change of a record. The first call in an operation increments the store's
+   * revision; later calls return the same revision.
    */
   allocateRevision(): Revision {
     if (this.#changed) return this.#revision;
@@ -191,7 +204,10 @@ export class ApplyProgress {
     return this.#revision;
   }
 
-  /** Whether the current operation's response needs the bytes of record values, only their lengths, or neither. */
+  /**
+   * Whether the current operation's response needs the bytes of record values, only their lengths, or
+   * neither.
+   */
   get valueMode(): ValueReadMode {
     return this.#valueMode;
   }
@@ -202,7 +218,8 @@ export class ApplyProgress {
   }
 
   /**
-   * Reverts the current operation's increment of the revision, if any. Call it after undoing the operation's changes.
+   * Reverts the current operation's increment of the revision, if any. Call it after undoing the operation's
+   * changes.
    */
   rollBackRevision(): void {
     if (this.#changed) this.#revision -= 1;

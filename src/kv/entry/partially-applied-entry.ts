@@ -16,9 +16,9 @@ export function runToCompletion<T extends object>(work: Resumable<T>): T {
 }
 
 /**
- * Holds the remaining work of a partly applied log entry. Deleting a million keys takes seconds, and peers would
- * consider a node dead if it blocked that long. So an entry is applied in small steps, with other work in between. Code
- * that reads the state must call `finish` first.
+ * Holds the remaining work of a partly applied log entry. Deleting a million keys takes seconds, and peers
+ * would consider a node dead if it blocked that long. So an entry is applied in small steps, with other work
+ * in between. Code that reads the state must call `finish` first.
  */
 export class PartiallyAppliedEntry {
   /** What all entries have read and written. */
@@ -35,8 +35,8 @@ export class PartiallyAppliedEntry {
   }
 
   /**
-   * Starts applying a log entry: finishes the previous entry, then runs the first step of `work`. Most entries need
-   * only one step.
+   * Starts applying a log entry: finishes the previous entry, then runs the first step of `work`. Most
+   * entries need only one step.
    */
   begin(work: Iterator<unknown>): void {
     this.finish();

@@ -18,7 +18,9 @@ export const MAX_EVENT_LOG_RECORDS: Readonly<Record<EventLogKind, number>> = {
 
 export type EventLogRecord = TableRows['eventLog'];
 
-/** The records of each kind, in the order in which they were written. Their times may come from wrong clocks. */
+/**
+ * The records of each kind, in the order in which they were written. Their times may come from wrong clocks.
+ */
 export type EventLog = Readonly<Record<EventLogKind, readonly EventLogRecord[]>>;
 
 export class EventLogTable {
@@ -35,7 +37,9 @@ export class EventLogTable {
     return this.#current;
   }
 
-  /** Stores the record, and drops the one that was written first if there are too many. See `eventLogWrite`. */
+  /**
+   * Stores the record, and drops the one that was written first if there are too many. See `eventLogWrite`.
+   */
   write({ kind: number, atMs, details }: Omit<EventLogRecord, 'type'>, minGapMs = 0): boolean {
     const kind = EVENT_LOG_KINDS[number];
     invariant(kind !== undefined, 'an event log record must have a known kind');

@@ -22,8 +22,9 @@ import type { FenceTable } from './fence-table.ts';
 type FenceState = StateWithTables<{ readonly fences: FenceTable; readonly records: RecordTable }>;
 
 /**
- * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Every
- * write passes through this check. TTL expiry, the deletion of a lease's keys, and job state changes bypass it.
+ * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed.
+ * Every write passes through this check. TTL expiry, the deletion of a lease's keys, and job state changes
+ * bypass it.
  */
 export function checkFence(state: FenceState, operation: WriteOperation): StepFailure | null {
   const { fence } = operation;
@@ -33,8 +34,8 @@ export function checkFence(state: FenceState, operation: WriteOperation): StepFa
     return fencedFailure(state, keyToLatin1(fence.waitQueue));
   }
   for (const access of declaredKeyAccessesOf(operation)) {
-    // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
-    // one: the insertion order of the fences can differ between nodes.
+    // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports
+    // the same one: the insertion order of the fences can differ between nodes.
     const [missing] = [...requiredLockPrefixes(state, access)]
       .filter((needed) => needed !== waitQueue)
       .toSorted();
@@ -65,8 +66,9 @@ function isTokenCurrent(state: FenceState, { waitQueue, token }: Fence): boolean
 }
 
 /**
- * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first sequential
- * key comes from a backup: the old cluster may have given the lock to another client after the backup.
+ * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first
+ * sequential key comes from a backup: the old cluster may have given the lock to another client after the
+ * backup.
  */
 function currentTokenOf(state: FenceState, waitQueue: string): Revision | null {
   const { records } = state.tables;
@@ -114,7 +116,8 @@ export function listFences(
 }
 
 /**
- * Returns the leading fences that fit within the page limits. Always includes the first fence, even if it is too large.
+ * Returns the leading fences that fit within the page limits. Always includes the first fence, even if it is
+ * too large.
  */
 function fencesWithinPageLimits(
   fences: readonly FencedPrefixWithCreator[],

@@ -1,4 +1,6 @@
-/** The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated. */
+/**
+ * The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated.
+ */
 
 import { partitionPoint } from '../../base/binary-search.ts';
 import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-query-types.ts';
@@ -31,8 +33,8 @@ export interface RejectedFencedWrite {
 }
 
 /**
- * A node's status shows the last write that was rejected for lack of a fencing token. This is the minimum interval
- * between updates of that status, because each update searches the table of fences.
+ * A node's status shows the last write that was rejected for lack of a fencing token. This is the minimum
+ * interval between updates of that status, because each update searches the table of fences.
  */
 const FENCED_WRITE_INTERVAL_MS = 1_000;
 
@@ -43,12 +45,14 @@ export class FenceTable {
   /** The same rows, sorted by prefix. */
   readonly #sorted: FenceRow[] = [];
   /**
-   * The distinct lengths of the fenced prefixes, longest first. To find the fences that match a key, `#matchingFences`
-   * cuts the key to each length and looks the result up.
+   * The distinct lengths of the fenced prefixes, longest first. To find the fences that match a key,
+   * `#matchingFences` cuts the key to each length and looks the result up.
    */
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
-  /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
+  /**
+   * The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated.
+   */
   #lastFencedWrite: RejectedFencedWrite | null = null;
   readonly #meter: WorkMeter;
 
@@ -66,8 +70,8 @@ export class FenceTable {
   }
 
   /**
-   * Makes writes under `prefix` require the fencing token of the lock `waitQueue`. Replaces any existing fence on the
-   * same prefix.
+   * Makes writes under `prefix` require the fencing token of the lock `waitQueue`. Replaces any existing
+   * fence on the same prefix.
    */
   set({ prefix, waitQueue, principal }: FencedPrefixWithCreator): void {
     const text = keyToLatin1(prefix);
@@ -104,14 +108,17 @@ export class FenceTable {
     this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);
   }
 
-  /** The last write that was rejected for lack of a fencing token; null if none. Updated at most once a second. */
+  /**
+   * The last write that was rejected for lack of a fencing token; null if none. Updated at most once a
+   * second.
+   */
   get lastFencedWrite(): RejectedFencedWrite | null {
     return this.#lastFencedWrite;
   }
 
   /**
-   * Records, for the node's status, that a write lacked the fencing token of the lock `waitQueue`. `text` is the
-   * write's key, or the start of its range.
+   * Records, for the node's status, that a write lacked the fencing token of the lock `waitQueue`. `text` is
+   * the write's key, or the start of its range.
    */
   recordFencedWrite(text: string, waitQueue: string, atMs: number): void {
     if (this.#lastFencedWrite !== null && atMs < this.#lastFencedWrite.atMs + FENCED_WRITE_INTERVAL_MS) {
@@ -125,8 +132,9 @@ export class FenceTable {
   }
 
   /**
-   * Returns the lock that guards the key `text`, as the key prefix of the lock's wait queue; null if the key is not
-   * fenced. A write to the key needs that lock's fencing token. If several fenced prefixes match, the longest applies.
+   * Returns the lock that guards the key `text`, as the key prefix of the lock's wait queue; null if the key
+   * is not fenced. A write to the key needs that lock's fencing token. If several fenced prefixes match, the
+   * longest applies.
    */
   waitQueueForKey(text: string): string | null {
     for (const { waitQueue } of this.#matchingFences(text)) return waitQueue;
@@ -134,8 +142,8 @@ export class FenceTable {
   }
 
   /**
-   * Returns the locks that guard any part of the range, each as the key prefix of its wait queue. Deleting the range
-   * requires their fencing tokens.
+   * Returns the locks that guard any part of the range, each as the key prefix of its wait queue. Deleting
+   * the range requires their fencing tokens.
    */
   waitQueuesForRange(range: TextRange): ReadonlySet<string> {
     const waitQueues = new Set<string>();

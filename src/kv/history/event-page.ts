@@ -9,8 +9,8 @@
  *        40  keeps value      uint8, 1 if the change kept the value of its key
  *
  * A second buffer holds the record that each event replaced or deleted (64 bytes, record-layout.ts). There, a
- * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
- * key do not need it.
+ * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that
+ * create a key do not need it.
  */
 import { mappedBytes } from '../../base/mapped-bytes.ts';
 import { MOD_REVISION_OFFSET, ROW_BYTES } from '../rows/record-layout.ts';
@@ -23,8 +23,8 @@ export interface EventPage {
 }
 
 /**
- * The record that each event of a page replaced or deleted. `rows` holds the records without their values. `blocks`
- * holds, for each record, the number of the block that stores the value (rows/value-blocks.ts).
+ * The record that each event of a page replaced or deleted. `rows` holds the records without their values.
+ * `blocks` holds, for each record, the number of the block that stores the value (rows/value-blocks.ts).
  */
 export interface PreviousRecords {
   readonly rows: DataView;
@@ -41,14 +41,14 @@ export const RETAINED_BYTES_OFFSET = 32;
 export const RETAINS_VALUE_OFFSET = 40;
 export const EVENT_BYTES = 44;
 /**
- * An event points to an earlier event by storing how many events back it lies. This is the largest distance that fits
- * in the 32-bit field. The history never holds nearly that many events.
+ * An event points to an earlier event by storing how many events back it lies. This is the largest distance
+ * that fits in the 32-bit field. The history never holds nearly that many events.
  */
 const MAX_EVENT_DISTANCE = 2 ** 32 - 1;
 
 /**
- * Returns the distance from event `number` back to event `earlier`. Returns 0 if `earlier` is 0 (no event), or if the
- * distance does not fit in 32 bits.
+ * Returns the distance from event `number` back to event `earlier`. Returns 0 if `earlier` is 0 (no event),
+ * or if the distance does not fit in 32 bits.
  */
 export function distanceToEarlierEvent(number: number, earlier: number): number {
   return earlier === 0 || number - earlier > MAX_EVENT_DISTANCE ? 0 : number - earlier;

@@ -1,16 +1,16 @@
 /**
- * Stores history as an undo log. Each event records one change of a key, and saves the record as it was before that
- * change. Events are packed into pages (event-page.ts) in the order in which they happened. Compacted events are
- * removed at the front, and the events of a failed transaction at the back.
+ * Stores history as an undo log. Each event records one change of a key, and saves the record as it was
+ * before that change. Events are packed into pages (event-page.ts) in the order in which they happened.
+ * Compacted events are removed at the front, and the events of a failed transaction at the back.
  *
- * A write only appends one event, so a long history does not slow it down. A past record is found by walking back along
- * the events of its key. Skip pointers shorten the walk, as in a skip list. One event in 64, chosen by a hash of its
- * number, has level 1; one in 64 of those has level 2; and so on. Such an event also points to its key's previous event
- * of at least the same level. So even for a key that changed a million times, the oldest revision is a few hundred hops
- * away.
+ * A write only appends one event, so a long history does not slow it down. A past record is found by walking
+ * back along the events of its key. Skip pointers shorten the walk, as in a skip list. One event in 64,
+ * chosen by a hash of its number, has level 1; one in 64 of those has level 2; and so on. Such an event also
+ * points to its key's previous event of at least the same level. So even for a key that changed a million
+ * times, the oldest revision is a few hundred hops away.
  *
- * Events are numbered from 1. A number is reused only after its event was undone. A pointer to a number below `front`
- * refers to an event that was already freed.
+ * Events are numbered from 1. A number is reused only after its event was undone. A pointer to a number below
+ * `front` refers to an event that was already freed.
  */
 import { invariant } from '../../base/assert.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -49,8 +49,8 @@ import {
 export type EventNumber = number;
 
 /**
- * Notified when a history event is appended or undone. `previous` is the number of the same key's previous event, which
- * may already have been freed.
+ * Notified when a history event is appended or undone. `previous` is the number of the same key's previous
+ * event, which may already have been freed.
  */
 export interface HistoryEventListener {
   onAppend(event: EventNumber, previous: EventNumber): void;
@@ -60,15 +60,16 @@ export interface HistoryEventListener {
 const GOLDEN_RATIO = 0x9e3779b1;
 const SKIP_LEVEL_BITS = 6;
 /**
- * The number of newest pages that stay in ordinary buffers; older ones move to mapped memory (mapped-bytes.ts). Writes
- * and rollbacks must avoid mapped pages, which would double the cost of a put on Node.js 20.
+ * The number of newest pages that stay in ordinary buffers; older ones move to mapped memory
+ * (mapped-bytes.ts). Writes and rollbacks must avoid mapped pages, which would double the cost of a put on
+ * Node.js 20.
  */
 const UNMAPPED_PAGES = 4;
 
 export class EventRing implements ValueOwnerTable {
   /**
-   * Running hash of all history events ever appended. Subtracting an earlier value of this hash gives the hash of the
-   * events appended in between.
+   * Running hash of all history events ever appended. Subtracting an earlier value of this hash gives the
+   * hash of the events appended in between.
    */
   readonly total = new SetDigest();
   /** Notified of appended and undone events while a snapshot is being written; null at other times. */
@@ -101,8 +102,8 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * The bytes that all events hold or have held. An event holds its own fields, its key, and the value that it has
-   * replaced or deleted.
+   * The bytes that all events hold or have held. An event holds its own fields, its key, and the value that
+   * it has replaced or deleted.
    */
   get appendedBytes(): number {
     return this.#appendedBytes;
@@ -115,7 +116,9 @@ export class EventRing implements ValueOwnerTable {
     return this.#appendedBytes - this.#pageOf(number).fields.getFloat64(at, true);
   }
 
-  /** Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown. */
+  /**
+   * Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown.
+   */
   appendCreation(keyTextOf: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
     const { before } = this.#append(keyTextOf, revision, previous, hash);
     const slot = this.#slotInPage(this.#next - 1);
@@ -190,9 +193,9 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * Returns the event that a new event's skip-list pointer should point to. That is the key's latest event with a
-   * skip-list level of at least `level`; the search walks back from the event `previous`. Returns 0 if there is no such
-   * event, or if `level` is 0.
+   * Returns the event that a new event's skip-list pointer should point to. That is the key's latest event
+   * with a skip-list level of at least `level`; the search walks back from the event `previous`. Returns 0 if
+   * there is no such event, or if `level` is 0.
    */
   #findSkipTarget(level: number, previous: EventNumber): EventNumber {
     if (level === 0) return 0;
@@ -212,8 +215,8 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * Returns the number of the same key's previous event. If history has no such event, the result is 0 or the number of
-   * a freed event; both are below `front`.
+   * Returns the number of the same key's previous event. If history has no such event, the result is 0 or the
+   * number of a freed event; both are below `front`.
    */
   previous(number: EventNumber): EventNumber {
     return this.#followPointer(number, PREVIOUS_OFFSET);
@@ -246,7 +249,8 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * Moves the value that this event replaced or deleted to the newest value block, so that its old block can be freed.
+   * Moves the value that this event replaced or deleted to the newest value block, so that its old block can
+   * be freed.
    */
   moveValue(number: EventNumber): void {
     const { before } = this.#pageOf(number);
@@ -265,7 +269,10 @@ export class EventRing implements ValueOwnerTable {
     return this.firstEventWhere((number) => this.revision(number) > revision);
   }
 
-  /** Returns the first event for which `holds` is true, or else `next`. It must be true for all later events too. */
+  /**
+   * Returns the first event for which `holds` is true, or else `next`. It must be true for all later events
+   * too.
+   */
   firstEventWhere(holds: (number: EventNumber) => boolean): EventNumber {
     let low = this.#front;
     let high = this.#next;
@@ -278,8 +285,8 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * Walks backwards through the events of one key, starting at the event `last`. Returns the key's earliest event whose
-   * number is at least `boundary`.
+   * Walks backwards through the events of one key, starting at the event `last`. Returns the key's earliest
+   * event whose number is at least `boundary`.
    */
   earliestKeyEventFrom(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
@@ -316,9 +323,9 @@ export class EventRing implements ValueOwnerTable {
   }
 
   /**
-   * Removes the newest event during a rollback. The caller must undo the event's change first, and must reset the
-   * running hash `total` after the rollback. The old value that the event saved stays allocated, because the restored
-   * record owns it again.
+   * Removes the newest event during a rollback. The caller must undo the event's change first, and must reset
+   * the running hash `total` after the rollback. The old value that the event saved stays allocated, because
+   * the restored record owns it again.
    */
   removeLast(): void {
     invariant(this.#front < this.#next, 'cannot roll back event: history is empty');
@@ -351,8 +358,8 @@ export class EventRing implements ValueOwnerTable {
 }
 
 /**
- * Returns an event's skip-list level, derived from a hash of its number. One event in 64 reaches level 1, one in 64 of
- * those reaches level 2, and so on.
+ * Returns an event's skip-list level, derived from a hash of its number. One event in 64 reaches level 1, one
+ * in 64 of those reaches level 2, and so on.
  */
 function skipLevelOf(number: EventNumber): number {
   return Math.floor(Math.clz32(Math.imul(number, GOLDEN_RATIO)) / SKIP_LEVEL_BITS);

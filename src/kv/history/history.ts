@@ -1,11 +1,10 @@
 /**
- * The store's history: the events (key changes) that can still be read, and an index of deleted keys. The oldest
- * readable revision is called the compact revision.
+ * The store's history: the events (key changes) that can still be read, and an index of deleted keys. The
+ * oldest readable revision is called the compact revision.
  *
- * Compaction has two parts. `compact` raises the compact revision. It is an operation in the log, so every node applies
- * it at the same index. `freeCompactedEvents` frees the events below the compact revision. Each node does that in small
- * steps when
- * it has time, and no response or digest depends on it.
+ * Compaction has two parts. `compact` raises the compact revision. It is an operation in the log, so every
+ * node applies it at the same index. `freeCompactedEvents` frees the events below the compact revision. Each
+ * node does that in small steps when it has time, and no response or digest depends on it.
  *
  *   request, compacted to F result                                       what must be kept for it
  *   read below F            COMPACTED                                    nothing
@@ -32,14 +31,14 @@ export interface Savepoint {
 }
 
 /**
- * The index of deleted keys stores event numbers modulo this value, so that they fit in 32 bits. The full number can be
- * recovered, because history never holds this many events at once.
+ * The index of deleted keys stores event numbers modulo this value, so that they fit in 32 bits. The full
+ * number can be recovered, because history never holds this many events at once.
  */
 const EVENT_NUMBER_MODULUS = 2 ** 31;
 
 /**
- * Recovers a full event number from `end`, its remainder modulo `EVENT_NUMBER_MODULUS`. Returns the smallest number
- * that has this remainder and is at least `front`.
+ * Recovers a full event number from `end`, its remainder modulo `EVENT_NUMBER_MODULUS`. Returns the smallest
+ * number that has this remainder and is at least `front`.
  */
 export function unwrapEventNumber(end: number, front: EventNumber): EventNumber {
   const behind = (end - (front % EVENT_NUMBER_MODULUS) + EVENT_NUMBER_MODULUS) % EVENT_NUMBER_MODULUS;
@@ -52,7 +51,9 @@ export const NO_COMPACT_REVISION: Revision = 0;
 /** The work that `freeCompactedEvents` allows for each event. A key of 600 bytes needs that much. */
 const MAX_FREE_US = 8;
 
-/** The most events that `recentlyDeletedKeys` examines, and the largest share of the history that they may be. */
+/**
+ * The most events that `recentlyDeletedKeys` examines, and the largest share of the history that they may be.
+ */
 const MAX_RECENT_EVENTS = 256;
 const MAX_RECENT_SHARE = 1 / 16;
 
@@ -62,16 +63,16 @@ export class KeyHistory {
   readonly #tombstones: KeyHashTable;
   readonly #orderedTombstones: OrderedKeys;
   /**
-   * The deleted keys that a scan has found compacted, and has taken out of `#orderedTombstones`. So each is skipped only
-   * once, however many scans follow before it is freed. A snapshot may still need them.
+   * The deleted keys that a scan has found compacted, and has taken out of `#orderedTombstones`. So each is
+   * skipped only once, however many scans follow before it is freed. A snapshot may still need them.
    */
   readonly #skippedTombstones: OrderedKeys;
   readonly #meter: WorkMeter;
   readonly #totalAtCompactRevision = new SetDigest();
   #compactRevision: Revision = NO_COMPACT_REVISION;
   /**
-   * The oldest event that the snapshot in progress needs, which `freeCompactedEvents` must keep; null if there is no
-   * snapshot.
+   * The oldest event that the snapshot in progress needs, which `freeCompactedEvents` must keep; null if
+   * there is no snapshot.
    */
   #pinnedFrom: EventNumber | null = null;
 
@@ -102,25 +103,28 @@ export class KeyHistory {
 
   /**
    * Returns the running hash of all events up to and including the compact revision. The hash is
-   * read from the last such event. The copy that `compact` saved in `#totalAtCompactRevision` is used only if that
-   * event was freed. The copy can be stale: if the compact revision was set to the current revision plus one, that
-   * revision's events came later.
+   * read from the last such event. The copy that `compact` saved in `#totalAtCompactRevision` is used only if
+   * that event was freed. The copy can be stale: if the compact revision was set to the current revision plus
+   * one, that revision's events came later.
    */
   #hashAtCompactRevision(): Hash128 {
     const last = this.events.firstEventAfterRevision(this.#compactRevision) - 1;
     return last < this.events.front ? this.#totalAtCompactRevision : this.events.digest(last);
   }
 
-  /** Returns the number of the event that deleted the key; 0 if history has no record of the key as deleted. */
+  /**
+   * Returns the number of the event that deleted the key; 0 if history has no record of the key as deleted.
+   */
   deletionEventOf(text: string): EventNumber {
     const end = this.#tombstones.find(text);
     return end === undefined ? 0 : unwrapEventNumber(end, this.events.front);
   }
 
   /**
-   * Lists the deleted keys in the range that a read of a past revision could still see. Returns at most `max` keys, in
-   * ascending order or, with `reverse`, in descending order. Skips keys that were deleted at or before the oldest
-   * readable revision. There may be a million such keys, so the generator yields after each key.
+   * Lists the deleted keys in the range that a read of a past revision could still see. Returns at most `max`
+   * keys, in ascending order or, with `reverse`, in descending order. Skips keys that were deleted at or
+   * before the oldest readable revision. There may be a million such keys, so the generator yields after each
+   * key.
    */
   *deletedKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
@@ -148,8 +152,9 @@ export class KeyHistory {
   }
 
   /**
-   * Lists the absent keys of the range that the event `from` or a later one has deleted; null if there are too many such
-   * events. A scan of a recent revision needs only these, whereas `deletedKeys` has every past holder of a lock.
+   * Lists the absent keys of the range that the event `from` or a later one has deleted; null if there are
+   * too many such events. A scan of a recent revision needs only these, whereas `deletedKeys` has every past
+   * holder of a lock.
    */
   *recentlyDeletedKeys(range: TextRange, from: EventNumber): Generator<unknown, string[] | null> {
     const { events } = this;
@@ -164,7 +169,10 @@ export class KeyHistory {
     return found;
   }
 
-  /** Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed yet. */
+  /**
+   * Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed
+   * yet.
+   */
   deletedKeysInMemory(range: TextRange, max: number): string[] {
     const sets = [this.#orderedTombstones, this.#skippedTombstones];
     return sets
@@ -173,7 +181,10 @@ export class KeyHistory {
       .slice(0, max);
   }
 
-  /** Indexes the key that `event` has deleted. It shares the event's string, so that a deletion needs no second copy. */
+  /**
+   * Indexes the key that `event` has deleted. It shares the event's string, so that a deletion needs no
+   * second copy.
+   */
   addTombstone(event: EventNumber): void {
     const text = this.events.keyTextOf(event);
     this.#tombstones.add(text, event % EVENT_NUMBER_MODULUS);
@@ -181,8 +192,8 @@ export class KeyHistory {
   }
 
   /**
-   * Removes a key from the index of deleted keys; call it when the key is created again. Returns the number of the
-   * event that had deleted the key, or 0 if the key was not in the index.
+   * Removes a key from the index of deleted keys; call it when the key is created again. Returns the number
+   * of the event that had deleted the key, or 0 if the key was not in the index.
    */
   takeTombstone(text: string): EventNumber {
     if (this.#orderedTombstones.size + this.#skippedTombstones.size === 0) return 0;
@@ -198,8 +209,8 @@ export class KeyHistory {
   }
 
   /**
-   * Makes `compactRevision` the oldest readable revision; it may be at most the current revision plus one. This takes
-   * only a binary search, because `freeCompactedEvents` frees the events later.
+   * Makes `compactRevision` the oldest readable revision; it may be at most the current revision plus one.
+   * This takes only a binary search, because `freeCompactedEvents` frees the events later.
    */
   compact(compactRevision: Revision): void {
     this.#compactRevision = compactRevision;
@@ -207,8 +218,8 @@ export class KeyHistory {
   }
 
   /**
-   * Keeps `freeCompactedEvents` from freeing the events numbered `from` and above, because a snapshot needs them. Call
-   * `unpinBefore` as the snapshot progresses, and `unpin` when it ends.
+   * Keeps `freeCompactedEvents` from freeing the events numbered `from` and above, because a snapshot needs
+   * them. Call `unpinBefore` as the snapshot progresses, and `unpin` when it ends.
    */
   pinEventsFrom(from: EventNumber, listener: HistoryEventListener): void {
     invariant(this.#pinnedFrom === null, 'only one snapshot may pin the history at a time');
@@ -216,7 +227,10 @@ export class KeyHistory {
     this.events.listener = listener;
   }
 
-  /** Allows `freeCompactedEvents` to free the events below `before`, which the snapshot in progress no longer needs. */
+  /**
+   * Allows `freeCompactedEvents` to free the events below `before`, which the snapshot in progress no longer
+   * needs.
+   */
   unpinBefore(before: EventNumber): void {
     invariant(
       this.#pinnedFrom !== null && before >= this.#pinnedFrom,
@@ -238,8 +252,8 @@ export class KeyHistory {
   }
 
   /**
-   * Frees at most `maxEvents` compacted events, and fewer if their keys are long. Keeps those that a snapshot needs.
-   * Returns how many were freed.
+   * Frees at most `maxEvents` compacted events, and fewer if their keys are long. Keeps those that a snapshot
+   * needs. Returns how many were freed.
    */
   freeCompactedEvents(maxEvents: number): number {
     const untilUs = this.#meter.workUs + maxEvents * MAX_FREE_US;
@@ -256,9 +270,9 @@ export class KeyHistory {
   }
 
   /**
-   * Returns the revision to compact to, so that history holds `retainedBytes`; 0 if it holds less. The revision that crosses
-   * the limit and the state before it stay readable. Otherwise a large deletion would be compacted before its watches
-   * have got it.
+   * Returns the revision to compact to, so that history holds `retainedBytes`; 0 if it holds less. The
+   * revision that crosses the limit and the state before it stay readable. Otherwise a large deletion would
+   * be compacted before its watches have got it.
    */
   revisionKeeping(retainedBytes: number): Revision {
     const { events } = this;

@@ -1,8 +1,8 @@
 /**
- * A forward index over history events (key changes), used while a snapshot is written. An event itself points only to
- * the previous event of its key. This index links each event in [`start`, `boundary`) to the next event of its key, and
- * a key's last event back to its first. So a key's first or next event is found in constant time. If a key changes
- * again from `boundary` on, `#firstLaterEvent` records the first such event.
+ * A forward index over history events (key changes), used while a snapshot is written. An event itself points
+ * only to the previous event of its key. This index links each event in [`start`, `boundary`) to the next
+ * event of its key, and a key's last event back to its first. So a key's first or next event is found in
+ * constant time. If a key changes again from `boundary` on, `#firstLaterEvent` records the first such event.
  *
  *   event        1    2    3    4    5  |  6    7    8      the bar is `boundary`
  *   key          a    b    a    c    a  |  b    b    d
@@ -22,13 +22,14 @@ export class KeyEventIndex implements HistoryEventListener {
   readonly #start: EventNumber;
   readonly #boundary: EventNumber;
   /**
-   * Links each history event to the next event of the same key, and a key's last event back to the key's first event.
-   * Array positions and array values are both event numbers minus `#start`.
+   * Links each history event to the next event of the same key, and a key's last event back to the key's
+   * first event. Array positions and array values are both event numbers minus `#start`.
    */
   readonly #nextOfKey: Uint32Array;
   /**
-   * Records the first change of each indexed key after the snapshot began, that is, from the event `#boundary` on. If
-   * `old` is a key's last event before `#boundary`, and `later` is the key's next event, then:
+   * Records the first change of each indexed key after the snapshot began, that is, from the event
+   * `#boundary` on. If `old` is a key's last event before `#boundary`, and `later` is the key's next event,
+   * then:
    *
    *   #firstLaterEvent[old - #start] = later - #boundary + 1      or 0 if the key has not changed again
    */
@@ -43,8 +44,8 @@ export class KeyEventIndex implements HistoryEventListener {
   }
 
   /**
-   * Builds the index. Periodically yields an empty page of snapshot rows, so that the node can do other work. Must
-   * finish before `next` or `first` is called.
+   * Builds the index. Periodically yields an empty page of snapshot rows, so that the node can do other work.
+   * Must finish before `next` or `first` is called.
    */
   *buildInSteps(): Generator<readonly never[]> {
     for (let at = 0; at < this.#nextOfKey.length; at++) {
@@ -54,7 +55,8 @@ export class KeyEventIndex implements HistoryEventListener {
         this.#nextOfKey[at] = at;
         continue;
       }
-      // Append this event to the circular list of its key's events. As the new last event, it links to the first one.
+      // Append this event to the circular list of its key's events. As the new last event, it links to the
+      // first one.
       this.#nextOfKey[at] = this.#nextEventOffsetAt(previous);
       this.#nextOfKey[previous] = at;
     }
@@ -75,7 +77,8 @@ export class KeyEventIndex implements HistoryEventListener {
   }
 
   /**
-   * Returns the next event of the same key, even if it was appended after the index was created; null if none exists.
+   * Returns the next event of the same key, even if it was appended after the index was created; null if none
+   * exists.
    */
   next(event: EventNumber): EventNumber | null {
     const next = this.#start + this.#nextEventOffsetAt(event - this.#start);

@@ -1,9 +1,10 @@
 /**
- * Remembers roughly when the store reached each revision, so that the leader can compact history by age. This data is
- * local to each node; only the `compact` operation that the leader proposes is replicated.
+ * Remembers roughly when the store reached each revision, so that the leader can compact history by age. This
+ * data is local to each node; only the `compact` operation that the leader proposes is replicated.
  *
- * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are more than
- * 4,096 samples, the old ones are thinned out. Recent ones stay, because a full store keeps only half a minute of history.
+ * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are
+ * more than 4,096 samples, the old ones are thinned out. Recent ones stay, because a full store keeps only
+ * half a minute of history.
  *
  * For people, who ask when a key changed, it also keeps finer periods of revisions, with a similar bound.
  */
@@ -31,14 +32,20 @@ const PERIOD_MS = 1_000;
 const MAX_PERIODS = 4_096;
 const STEP_MS = 10_000;
 const MAX_SAMPLES = 4_096;
-/** Thinning makes no gap longer than this share of its age. That leaves fewer than 3,300 samples of a hundred years. */
+/**
+ * Thinning makes no gap longer than this share of its age. That leaves fewer than 3,300 samples of a hundred
+ * years.
+ */
 const MAX_GAP_SHARE = 1 / 100;
 
 export class RevisionTimes {
   #samples: RevisionSample[] = [];
   #nextMs = 0;
   #periods: OpenPeriod[] = [];
-  /** The revision before the latest entry, and the time of that entry. No revision has a time before the first entry. */
+  /**
+   * The revision before the latest entry, and the time of that entry. No revision has a time before the first
+   * entry.
+   */
   #latestRevision = Number.POSITIVE_INFINITY;
   #latestMs = 0;
   /** When the store reached `#latestRevision`. For a revision from a snapshot, the time of the next entry. */
@@ -85,7 +92,9 @@ export class RevisionTimes {
     return this.#periods.findLast(({ firstRevision }) => firstRevision <= revision) ?? null;
   }
 
-  /** Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample. */
+  /**
+   * Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample.
+   */
   revisionAt(clusterTimeMs: number): Revision {
     if (clusterTimeMs >= this.#reachedMs) return this.#latestRevision;
     return this.#samples.findLast((mark) => mark.clusterTimeMs <= clusterTimeMs)?.revision ?? 0;

@@ -1,11 +1,13 @@
 /**
  * Executes the operations of an import. The revision of the store does not change while an import runs.
  *
- * An import ends at a new revision that has no changes, and history begins there. So a client can read and watch from
- * the revision of any response. The source's last revision would not do: a watch from it would miss its changes.
+ * An import ends at a new revision that has no changes, and history begins there. So a client can read and
+ * watch from the revision of any response. The source's last revision would not do: a watch from it would
+ * miss its changes.
  *
- * A snapshot in progress reads earlier records from history, so each imported change needs a history event. These
- * events belong to the first revision, which is compacted: no client can read them, and no snapshot contains them.
+ * A snapshot in progress reads earlier records from history, so each imported change needs a history event.
+ * These events belong to the first revision, which is compacted: no client can read them, and no snapshot
+ * contains them.
  */
 import type { HandlerResult, ImportName, OperationHandlers, OperationOf } from '../../ops/index.ts';
 import { NO_LEASE } from '../../ops/records.ts';
@@ -137,7 +139,8 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
     leases.renew(lease, state.clusterTimeMs + (leases.find(lease)?.ttlMs ?? 0));
     yield;
   }
-  // A watch that has seen the empty store begins at the next revision, and must not go on as if no key had come.
+  // A watch that has seen the empty store begins at the next revision, and must not go on as if no key had
+  // come.
   const replaced = revision === EMPTY_STORE_REVISION ? revision : Math.max(revision, state.revision + 1);
   endImport(state, { ...running, phase: 'finished', revision: replaced });
   return { type: 'importFinish', revision: state.revision };

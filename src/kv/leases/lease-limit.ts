@@ -1,4 +1,7 @@
-/** The limit on leases: a setting that is part of the replicated state, because it decides which grants are rejected. */
+/**
+ * The limit on leases: a setting that is part of the replicated state, because it decides which grants are
+ * rejected.
+ */
 import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';

@@ -38,8 +38,8 @@ function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease
 }
 
 /**
- * Returns the lease, or why the client cannot renew it and attach keys to it. A lease from a backup counts as expired
- * here, because it may have expired in the old cluster. It can still be inspected and revoked.
+ * Returns the lease, or why the client cannot renew it and attach keys to it. A lease from a backup counts as
+ * expired here, because it may have expired in the old cluster. It can still be inspected and revoked.
  */
 export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = findLease(state, id);
@@ -116,7 +116,8 @@ function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRe
 }
 
 /**
- * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the expiry.
+ * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the
+ * expiry.
  */
 function* expireLeases(
   state: LeaseTableState,
@@ -143,7 +144,10 @@ function* expireLeases(
   return { type: 'leaseExpire', revision: state.revision, expired, deleted };
 }
 
-/** Removes a lease and schedules the deletion of its keys, in key order and in one revision. Returns the key count. */
+/**
+ * Removes a lease and schedules the deletion of its keys, in key order and in one revision. Returns the key
+ * count.
+ */
 function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number {
   const { leases } = state.tables;
   const { size } = keys;

@@ -18,7 +18,10 @@ export interface LeaseClient {
   readonly meter: WorkMeter;
 }
 
-/** A lease that was granted without a login counts as shared, because its holder has another principal after a login. */
+/**
+ * A lease that was granted without a login counts as shared, because its holder has another principal after a
+ * login.
+ */
 function countsAsShared({ isShared, owner }: StoredLease): boolean {
   return isShared || userNameOf(owner.principal) === null;
 }
@@ -32,7 +35,10 @@ export function canUseLease(client: LeaseClient, lease: StoredLease): boolean {
   return !countsAsShared(lease) || hasPermissionToAllKeys(client, 'write', lease);
 }
 
-/** Examines one key for each granted range that has keys of the lease, so a renewal does not cost more with more keys. */
+/**
+ * Examines one key for each granted range that has keys of the lease, so a renewal does not cost more with
+ * more keys.
+ */
 export function hasPermissionToAllKeys(
   { permissions, meter }: LeaseClient,
   permission: KeyPermission,

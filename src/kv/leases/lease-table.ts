@@ -1,6 +1,7 @@
 /**
- * The table of leases, a part of the replicated state. Each record names its own lease. The set of keys stored with
- * each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part of the state's hash.
+ * The table of leases, a part of the replicated state. Each record names its own lease. The set of keys
+ * stored with each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part
+ * of the state's hash.
  */
 import { invariant } from '../../base/assert.ts';
 import { IdMap } from '../../base/id-map.ts';
@@ -18,7 +19,10 @@ import { OrderedIds } from '../tables/ordered-ids.ts';
 import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
 
-/** Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this name. */
+/**
+ * Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this
+ * name.
+ */
 export const UNKNOWN_LEASE_OWNER: Principal = 'node';
 
 export interface StoredLease extends LeaseFields {
@@ -51,7 +55,10 @@ export class LeaseTable {
   readonly quotas = new PrincipalQuotas(DEFAULT_MAX_LEASES);
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
-  /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
+  /**
+   * The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key
+   * set.
+   */
   #lastRemoved: Pick<LeaseRow, 'id' | 'keys' | 'weight'>;
   /** The total weight of all leases. */
   weight = 0;
@@ -156,8 +163,8 @@ export class LeaseTable {
   }
 
   /**
-   * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together weigh at
-   * most `max`. The first due lease is always returned, even if it has too many keys.
+   * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together
+   * weigh at most `max`. The first due lease is always returned, even if it has too many keys.
    */
   expiredIds(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;

@@ -14,8 +14,9 @@ const MAX_ESTIMATE_US = 100;
 /** Reading and returning this many stored bytes takes about as long as deleting a key. */
 const READ_BYTES_PER_KEY = 1_024;
 /**
- * The payloads of a take are not known in advance, so it is charged for the largest response so far. The rate is lower
- * than `READ_BYTES_PER_KEY`, so that about 30 takes can still share a commit after one response of 1 MiB.
+ * The payloads of a take are not known in advance, so it is charged for the largest response so far. The rate
+ * is lower than `READ_BYTES_PER_KEY`, so that about 30 takes can still share a commit after one response of
+ * 1 MiB.
  */
 const PAYLOAD_BYTES_PER_KEY = 8_192;
 const MIN_PAYLOAD_KEYS = 32;

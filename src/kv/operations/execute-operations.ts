@@ -60,9 +60,9 @@ import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
 
 /**
- * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
- * read while the generator is paused. Each response is pushed to `responses` as soon as it is known. For example, a
- * range delete has its response before all its keys are deleted.
+ * Executes the requests of a log entry in order, and yields between the steps of a long request. The state
+ * must not be read while the generator is paused. Each response is pushed to `responses` as soon as it is
+ * known. For example, a range delete has its response before all its keys are deleted.
  */
 export function* executeEntryRequests(
   state: KvState,
@@ -223,8 +223,8 @@ function executePut(
 }
 
 /**
- * Reads a key's current record in order to check a write's conditions. Set `withValue` only if the response must
- * include the previous value. Conditions never use the value, and reading it may need a disk access.
+ * Reads a key's current record in order to check a write's conditions. Set `withValue` only if the response
+ * must include the previous value. Conditions never use the value, and reading it may need a disk access.
  */
 function readCurrentRecord(
   { tables, valueMode, clusterTimeMs }: KvState,
@@ -236,8 +236,9 @@ function readCurrentRecord(
 }
 
 /**
- * Returns a `CONFLICT` failure that contains the key's current record. Many requests may conflict on the same key, so
- * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
+ * Returns a `CONFLICT` failure that contains the key's current record. Many requests may conflict on the same
+ * key, so this uses `get` rather than `read`: only `get` moves frequently read values from disk back into
+ * memory.
  */
 function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
   // Omit the record if the client may not read it. That can happen with a sequential put, which can conflict
@@ -302,8 +303,8 @@ function removeKey(
 }
 
 function removeRange(state: KvState, target: KeyRange, operation: DeleteOperation): HandlerResult<'delete'> {
-  // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard: the
-  // server rejects such requests before they enter the log.
+  // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard:
+  // the server rejects such requests before they enter the log.
   if (operation.conditions.length > 0) return failureResponse(state, { code: 'CONFLICT', current: null });
   const range = toLatin1Range(target);
   if (state.tables.records.count(range) === 0) return deleteResponse(state, 0, []);
@@ -313,8 +314,8 @@ function removeRange(state: KvState, target: KeyRange, operation: DeleteOperatio
 }
 
 /**
- * Deletes a range and returns the deleted records, yielding after each record that it reads. If the records do not fit
- * in one response, it fails and deletes nothing.
+ * Deletes a range and returns the deleted records, yielding after each record that it reads. If the records
+ * do not fit in one response, it fails and deletes nothing.
  */
 function* removeRangeWithPrevious(
   state: KvState,
@@ -370,8 +371,8 @@ function executeIncrement(
 }
 
 /**
- * Makes `revision` the oldest readable revision. Fails if history is already compacted that far, or if `revision` is
- * greater than the current revision plus one.
+ * Makes `revision` the oldest readable revision. Fails if history is already compacted that far, or if
+ * `revision` is greater than the current revision plus one.
  */
 function executeCompact(state: KvState, { revision }: CompactOperation): HandlerResult<'compact'> {
   const { history } = state.tables;
@@ -392,8 +393,8 @@ function areConditionsMet(conditions: readonly Condition[], current: KvRecord | 
 }
 
 /**
- * Whether one condition is true. `revision` and `version` conditions are false for a missing key, even if they compare
- * with 0.
+ * Whether one condition is true. `revision` and `version` conditions are false for a missing key, even if
+ * they compare with 0.
  */
 function isConditionMet(condition: Condition, current: KvRecord | null): boolean {
   switch (condition.type) {

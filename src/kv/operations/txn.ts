@@ -1,7 +1,8 @@
 /**
- * Executes transactions. First all comparisons are evaluated, including those of nested transactions; they determine
- * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
- * all changes are undone from history, and the store returns to its previous revision.
+ * Executes transactions. First all comparisons are evaluated, including those of nested transactions; they
+ * determine which steps run. Then the steps run in order, and each step sees the changes of the earlier
+ * steps. If a step fails, all changes are undone from history, and the store returns to its previous
+ * revision.
  */
 
 import { InvariantError } from '../../base/assert.ts';
@@ -36,12 +37,15 @@ import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 
 /**
- * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's
- * settings.
+ * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a
+ * node's settings.
  */
 export const TXN_PAGE_LIMITS: PageLimits = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
-/** The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own plan. */
+/**
+ * The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own
+ * plan.
+ */
 interface TxnPlan {
   readonly branch: 'do' | 'otherwise';
   readonly steps: readonly (NonTxnStep | TxnPlan)[];
@@ -93,7 +97,9 @@ export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, Q
 interface StepExecutor {
   readonly revision: () => number;
   readonly perform: (step: NonTxnStep) => Resumable<TxnStepOutcome>;
-  /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
+  /**
+   * Returns the work that the previous operation deferred, such as the deletions of a range; null for none.
+   */
   readonly takeRest: () => Iterable<unknown> | null;
 }
 
@@ -113,8 +119,9 @@ function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Gen
 }
 
 /**
- * Returns a failure if the transaction has read too much to read more. All other writes wait for it, and thousands of
- * comparisons of one large range would take hours. The first comparison of a range may have any size.
+ * Returns a failure if the transaction has read too much to read more. All other writes wait for it, and
+ * thousands of comparisons of one large range would take hours. The first comparison of a range may have any
+ * size.
  */
 function checkReadLimit({ view: { meter, limits }, readBytesBefore }: TxnContext): StepFailure | null {
   const limit = limits.maxTxnReadBytes;
@@ -216,9 +223,9 @@ function asStepFailure(failure: Failure): StepFailure {
 }
 
 /**
- * Ensures that a transaction changes each key at most once, so that a revision has at most one change per key. A put is
- * rejected if the transaction has already put or deleted the key. A delete is rejected if the transaction has already put
- * the key. Deleting a key twice is allowed.
+ * Ensures that a transaction changes each key at most once, so that a revision has at most one change per
+ * key. A put is rejected if the transaction has already put or deleted the key. A delete is rejected if the
+ * transaction has already put the key. Deleting a key twice is allowed.
  */
 class DuplicateKeyDetector {
   readonly #records: RecordTable;
@@ -238,8 +245,8 @@ class DuplicateKeyDetector {
   }
 
   /**
-   * Returns true if the step would change a key that the transaction has already changed. Otherwise returns false, and
-   * remembers the keys that the step writes.
+   * Returns true if the step would change a key that the transaction has already changed. Otherwise returns
+   * false, and remembers the keys that the step writes.
    */
   isDuplicate(step: WriteOperation): boolean {
     return declaredKeyAccessesOf(step).some((access) => this.#isDuplicateAccess(access));

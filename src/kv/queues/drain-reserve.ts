@@ -1,6 +1,7 @@
 /**
- * Bounds the keys that workers add while the store is full. A take adds only keys with a lease or a deadline (workers,
- * claims and delayed jobs), so the reserve is refilled as jobs finish, delays elapse and leases expire.
+ * Bounds the keys that workers add while the store is full. A take adds only keys with a lease or a deadline
+ * (workers, claims and delayed jobs), so the reserve is refilled as jobs finish, delays elapse and leases
+ * expire.
  *
  * The reserve is not replicated. Every node keeps count, and the leader checks it before it appends a take.
  */
@@ -24,8 +25,8 @@ export class DrainReserve {
   }
 
   /**
-   * Whether the principal uses less than remains free in this fraction of the reserve (as in principal-quotas.ts), and
-   * the queue less than remains of the principal's share.
+   * Whether the principal uses less than remains free in this fraction of the reserve (as in
+   * principal-quotas.ts), and the queue less than remains of the principal's share.
    */
   hasRoom(principal: Principal, queue: string, fraction: number): boolean {
     this.#refill();

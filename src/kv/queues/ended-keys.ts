@@ -1,4 +1,7 @@
-/** Deletes keys whose lease or TTL has expired. If they belong to a queue, its jobs move on in the same revision. */
+/**
+ * Deletes keys whose lease or TTL has expired. If they belong to a queue, its jobs move on in the same
+ * revision.
+ */
 import { ABANDONED_ERROR, parseQueueKey } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
@@ -10,7 +13,8 @@ import { type QueueTables, StoredQueue } from './stored-queue.ts';
  */
 export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
   const { records } = state.tables;
-  // `endDedupWindow` handles `dedup/`. The keys of a lease have no TTL, and can be too many to filter in one step.
+  // `endDedupWindow` handles `dedup/`. The keys of a lease have no TTL, and can be too many to filter in one
+  // step.
   const haveTtl = texts[0] !== undefined && records.deadlineMs(records.rowOf(texts[0])) !== undefined;
   const removed = haveTtl ? texts.filter((text) => parseQueueKey(text)?.dir !== 'dedup') : texts;
   const removal = records.removeKeys(removed, state.allocateRevision());

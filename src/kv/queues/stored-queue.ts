@@ -48,7 +48,9 @@ export class StoredQueue {
     return this.has('waiting') || this.needsWorkerForSuspects;
   }
 
-  /** At most half of the workers, but at least one, may run suspects. The others keep regular jobs flowing. */
+  /**
+   * At most half of the workers, but at least one, may run suspects. The others keep regular jobs flowing.
+   */
   get needsWorkerForSuspects(): boolean {
     const count = (dir: QueueDirectory): number => this.#records.count(prefixTextRange(this.key(dir, '')));
     return this.has('suspect') && count('alone') < Math.max(1, Math.floor(count('worker') / 2));
@@ -95,7 +97,10 @@ export class StoredQueue {
     return parseJobState(this.text(dir, id));
   }
 
-  /** Returns the stored state of the worker with this lease. Parses it once, however many jobs the worker holds. */
+  /**
+   * Returns the stored state of the worker with this lease. Parses it once, however many jobs the worker
+   * holds.
+   */
   worker(lease: bigint): WorkerState {
     const worker =
       this.#workers.get(lease) ??
@@ -110,7 +115,9 @@ export class StoredQueue {
     this.#records.put(text, this.#records.find(text), Buffer.from(text, 'latin1'), value, revision, lifetime);
   }
 
-  /** Puts a key unless it exists or has just been deleted, because a revision may change each key only once. */
+  /**
+   * Puts a key unless it exists or has just been deleted, because a revision may change each key only once.
+   */
   create(dir: QueueDirectory, id: string, value: Bytes, lifetime: KeyLifetime): void {
     const text = this.key(dir, id);
     if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent) {
@@ -138,7 +145,10 @@ export class StoredQueue {
     this.wakeCount += 1;
   }
 
-  /** Counts the attempt of a running job, and stores the job for its next one or as dead. The caller removes the claim. */
+  /**
+   * Counts the attempt of a running job, and stores the job for its next one or as dead. The caller removes
+   * the claim.
+   */
   fail(id: string, how: 'failed' | 'dead' | 'abandoned', failure: JobFailure, worker: WorkerState): void {
     const before = this.job('running', id);
     const attempts = before.attempts + 1;
@@ -168,7 +178,10 @@ export class StoredQueue {
     }
   }
 
-  /** Removes the payload, and releases the `dedupId` if its `dedupMs` has passed. The caller removes the state. */
+  /**
+   * Removes the payload, and releases the `dedupId` if its `dedupMs` has passed. The caller removes the
+   * state.
+   */
   finish(id: string): void {
     this.remove('item', id);
     const row = this.find('dedupId', id);
@@ -195,7 +208,9 @@ export class StoredQueue {
   }
 }
 
-/** Encodes a job's state. Omits the cause and the stack if the state would exceed `MAX_STATE_BYTES` with them. */
+/**
+ * Encodes a job's state. Omits the cause and the stack if the state would exceed `MAX_STATE_BYTES` with them.
+ */
 export function encodeState(job: JobState): Bytes {
   const whole = encodeJson(job);
   return whole.length <= MAX_STATE_BYTES ? whole : encodeJson({ ...job, cause: undefined, stack: undefined });

@@ -1,9 +1,9 @@
 /**
  * Supplies the changes that watches report: each history event in order, with the record before and after it.
  *
- * An event stores only the record before its change. The record after the change is stored in the next event of the
- * same key, or is the current record. So `read` walks the events backwards and remembers each key's next event. A key
- * changes at most once per revision.
+ * An event stores only the record before its change. The record after the change is stored in the next event
+ * of the same key, or is the current record. So `read` walks the events backwards and remembers each key's
+ * next event. A key changes at most once per revision.
  *
  *   event   change         stores (the record before)   the record after is found in
  *   5       put a = 1      a is absent                  event 7
@@ -19,12 +19,15 @@ import type { KeyHistory } from '../history/history.ts';
 import { latin1ToBytes } from '../tables/key-text.ts';
 import type { RecordTable } from './record-table.ts';
 
-/** The position of a change in this node's history. Positions differ between nodes, so never send or replicate one. */
+/**
+ * The position of a change in this node's history. Positions differ between nodes, so never send or replicate
+ * one.
+ */
 export type ChangePosition = EventNumber;
 
 /**
- * One change of a key. `before` and `after` read the records lazily from history, so call them before `cleanUp` frees
- * the change.
+ * One change of a key. `before` and `after` read the records lazily from history, so call them before
+ * `cleanUp` frees the change.
  */
 export interface KeyChange {
   readonly position: ChangePosition;
@@ -43,7 +46,10 @@ export interface ChangeSearchResult {
   readonly positions: readonly ChangePosition[];
   /** The history position at which the next call of `find` should continue. */
   readonly next: ChangePosition;
-  /** True if the search stopped in the middle of a revision. The rest of that revision's changes begin at `next`. */
+  /**
+   * True if the search stopped in the middle of a revision. The rest of that revision's changes begin at
+   * `next`.
+   */
   readonly isMidRevision: boolean;
 }
 
@@ -76,14 +82,16 @@ export class ChangeLog {
     return this.#history.compactRevision;
   }
 
-  /** Returns the position of the first change at or after `revision`. `revision` must not have been compacted. */
+  /**
+   * Returns the position of the first change at or after `revision`. `revision` must not have been compacted.
+   */
   positionOf(revision: Revision): ChangePosition {
     return this.#history.events.firstEventAfterRevision(revision - 1);
   }
 
   /**
-   * Finds the changes whose keys pass `isWanted`, starting at position `from`. Examines at most `maxExamined` changes,
-   * at about 0.05 µs each; a change of a long key counts as several.
+   * Finds the changes whose keys pass `isWanted`, starting at position `from`. Examines at most `maxExamined`
+   * changes, at about 0.05 µs each; a change of a long key counts as several.
    * The search normally stops between two revisions. It stops inside a revision only if that
    * revision alone has more than `maxExamined` changes left.
    */
@@ -112,9 +120,9 @@ export class ChangeLog {
 
   /**
    * Returns the changes at the history positions `positions`, which must be ascending and below the position
-   * `boundary`. If `positions` contains a change of a key, it must also contain that key's later changes below
-   * `boundary`. This is needed because a change stores only the old record; the new record is read from the key's next
-   * change.
+   * `boundary`. If `positions` contains a change of a key, it must also contain that key's later changes
+   * below `boundary`. This is needed because a change stores only the old record; the new record is read from
+   * the key's next change.
    */
   read(positions: readonly ChangePosition[], boundary: ChangePosition): KeyChange[] {
     const laterOf = new Map<string, EventNumber>();
@@ -144,7 +152,9 @@ class LazyChange implements KeyChange {
   readonly #history: KeyHistory;
   /** The key's next event after this change; null if none existed when this object was created. */
   readonly #later: EventNumber | null;
-  /** Looks up the key's next history event. Used if `#later` is null, because the key may have changed since. */
+  /**
+   * Looks up the key's next history event. Used if `#later` is null, because the key may have changed since.
+   */
   readonly #firstLater: () => EventNumber | null;
 
   constructor(

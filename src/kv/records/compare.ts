@@ -14,7 +14,10 @@ interface FieldCompare extends Compare {
 /** Placeholder key for reading a record; comparisons never look at the record's key. */
 const NO_KEY = new Uint8Array(0);
 
-/** Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields per key. */
+/**
+ * Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields per
+ * key.
+ */
 export function evaluateCompare(
   records: RecordTable,
   compare: Compare,
@@ -54,8 +57,8 @@ function evaluateForKey(records: RecordTable, text: string, compare: FieldCompar
 }
 
 /**
- * Evaluates a comparison for a key that does not exist. As in etcd, the key's version, revisions and lease count as 0,
- * and every comparison of its value is false.
+ * Evaluates a comparison for a key that does not exist. As in etcd, the key's version, revisions and lease
+ * count as 0, and every comparison of its value is false.
  */
 function evaluateForMissingKey({ operator, operand }: Compare): boolean {
   return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));
@@ -66,8 +69,8 @@ function numericOperand(operand: Exclude<Operand, { type: 'value' }>): number | 
 }
 
 /**
- * Compares the record's field with the operand. The result is negative if the field is less, 0 if it is equal, and
- * positive if it is greater.
+ * Compares the record's field with the operand. The result is negative if the field is less, 0 if it is
+ * equal, and positive if it is greater.
  */
 function compareField(record: KvRecord, operand: FieldOperand): number {
   switch (operand.type) {
@@ -99,7 +102,9 @@ function satisfiesOperator(operator: Compare['operator'], difference: number): b
   }
 }
 
-/** Compares two numbers and returns -1, 0 or 1. Avoids `===`, which is always false for a number and a bigint. */
+/**
+ * Compares two numbers and returns -1, 0 or 1. Avoids `===`, which is always false for a number and a bigint.
+ */
 function compareNumbers(left: number | bigint, right: number | bigint): number {
   return Number(left > right) - Number(left < right);
 }

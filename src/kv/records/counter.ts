@@ -1,5 +1,6 @@
 /**
- * Counters are signed 64-bit integers. They are stored as decimal text, so that a plain `get` shows a readable number.
+ * Counters are signed 64-bit integers. They are stored as decimal text, so that a plain `get` shows a
+ * readable number.
  */
 
 import type { Bytes } from '../contract/operation-and-query-types.ts';
@@ -12,7 +13,10 @@ const MAX_DIGITS = INT64_MIN.toString().length;
 /** Matches the canonical decimal form of an integer: no plus sign, no leading zeros, no minus zero. */
 const CANONICAL = /^(?:0|-?[1-9][0-9]*)$/u;
 
-/** Parses a stored counter. Returns null unless the value is a signed 64-bit integer in canonical decimal form. */
+/**
+ * Parses a stored counter. Returns null unless the value is a signed 64-bit integer in canonical decimal
+ * form.
+ */
 export function parseCounter(value: Bytes): bigint | null {
   if (value.length > MAX_DIGITS) return null;
   const digits = keyToLatin1(value);

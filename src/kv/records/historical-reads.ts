@@ -1,6 +1,6 @@
 /**
- * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads of the
- * current state. A historical scan merges the current keys with the deleted keys.
+ * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads
+ * of the current state. A historical scan merges the current keys with the deleted keys.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
 import type {
@@ -32,8 +32,8 @@ import {
 import type { RecordTable } from './record-table.ts';
 
 /**
- * A scan at a past revision examines at most `KEYS_EXAMINED_PER_RECORD * maxPageRecords` keys per page. It must examine
- * more keys than it returns, because it skips keys that did not exist at that revision.
+ * A scan at a past revision examines at most `KEYS_EXAMINED_PER_RECORD * maxPageRecords` keys per page. It
+ * must examine more keys than it returns, because it skips keys that did not exist at that revision.
  */
 const KEYS_EXAMINED_PER_RECORD = 4;
 
@@ -59,8 +59,9 @@ export interface ReadView {
 }
 
 /**
- * Handles a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines many keys,
- * and finding the old record of one frequently changed key can take a few hundred hops through history.
+ * Handles a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines
+ * many keys, and finding the old record of one frequently changed key can take a few hundred hops through
+ * history.
  */
 export function runHistoricalQuery(
   view: ReadView,
@@ -104,8 +105,8 @@ function* getAtRevision(
 }
 
 /**
- * Returns a key's record at the requested revision; null if the key did not exist or the query's filter rejects the
- * record. The value is left empty if the query asks only for keys or a count.
+ * Returns a key's record at the requested revision; null if the key did not exist or the query's filter
+ * rejects the record. The value is left empty if the query asks only for keys or a count.
  */
 type RecordLookup = (text: string) => KvRecord | null;
 
@@ -175,8 +176,8 @@ function* scanAtRevision(
 }
 
 /**
- * Returns the first `max` keys of the range in the direction of the scan, including deleted keys that history still
- * has. If `recent` is not null, it has all deleted keys that the scan needs.
+ * Returns the first `max` keys of the range in the direction of the scan, including deleted keys that history
+ * still has. If `recent` is not null, it has all deleted keys that the scan needs.
  */
 function* listCurrentAndDeletedKeys(
   { records, history }: ReadView,

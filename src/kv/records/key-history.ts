@@ -1,4 +1,6 @@
-/** Lists the revisions that changed one key. The walk follows the key's own events, so other keys add no work. */
+/**
+ * Lists the revisions that changed one key. The walk follows the key's own events, so other keys add no work.
+ */
 import type { MetadataQuery, MetadataResult, Revision } from '../contract/operation-and-query-types.ts';
 import type { PageLimits } from '../contract/request.ts';
 import { keyToLatin1 } from '../tables/key-text.ts';
@@ -27,7 +29,8 @@ function* revisionsOf(
   const text = keyToLatin1(key);
   const newest = maxRevision === 0 ? revision : maxRevision;
   let event = records.lastEventBefore(events.firstEventAfterRevision(newest), text);
-  // Events below the compact revision are skipped even if this node has not freed them, so that all nodes return the same result.
+  // Events below the compact revision are skipped even if this node has not freed them, so that all nodes
+  // return the same result.
   for (; event >= events.front && events.revision(event) >= compactRevision; event = events.previous(event)) {
     yield events.revision(event);
   }

@@ -1,6 +1,6 @@
 /**
- * The order of the current keys. While a state is loaded from snapshot and log, the keys are only counted. They are
- * sorted once afterwards, which is several times faster than inserting them one by one:
+ * The order of the current keys. While a state is loaded from snapshot and log, the keys are only counted.
+ * They are sorted once afterwards, which is several times faster than inserting them one by one:
  *
  *   sorted ── defer ──► deferred ── sortIncrementally ──► sorting ──► sorted
  *

@@ -1,6 +1,6 @@
 /**
- * Handles gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
- * a past revision can take longer, so it runs in small steps.
+ * Handles gets and scans. A read of the current state runs in one go, and the size limits bound its duration.
+ * A read of a past revision can take longer, so it runs in small steps.
  */
 
 import { invariant } from '../../base/assert.ts';
@@ -34,8 +34,8 @@ export function runRead(
 }
 
 /**
- * Returns the record of every key, or a failure if the records do not fit in one response. It never returns a partial
- * result, because the client would take an omitted record to mean that the key does not exist.
+ * Returns the record of every key, or a failure if the records do not fit in one response. It never returns a
+ * partial result, because the client would take an omitted record to mean that the key does not exist.
  */
 function getCurrentRecords(view: ReadView, keys: readonly Bytes[]): Exclude<QueryResult, TxnResponse> {
   const budget = new ResponseBudget(view.limits);

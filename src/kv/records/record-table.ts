@@ -1,7 +1,7 @@
 /**
- * The table of current records. It consists of a hash table for point lookups, a sorted key list for ranges, packed
- * rows with the records' content, and a running hash. Every change is first appended to history, which is used to read
- * past revisions and to roll back transactions.
+ * The table of current records. It consists of a hash table for point lookups, a sorted key list for ranges,
+ * packed rows with the records' content, and a running hash. Every change is first appended to history, which
+ * is used to read past revisions and to roll back transactions.
  */
 import { invariant } from '../../base/assert.ts';
 import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
@@ -51,11 +51,16 @@ export class RecordTable {
   readonly order: Pick<KeyOrder, 'isSorted' | 'defer' | 'sortIncrementally'>;
   readonly #meter: WorkMeter;
   readonly #deadlines: KeyDeadlines;
-  /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */
+  /**
+   * The keys that expire. Each record has its own deadline, so this is only an index, and not part of the
+   * digest.
+   */
   readonly expiring: Omit<KeyDeadlines, 'move'>;
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
-  /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
+  /**
+   * Defragments value storage: moves the values of current records and of history out of mostly empty blocks.
+   */
   readonly defragmenter: ValueDefragmenter;
   /** Number of keys that `removeKeys` has scheduled for deletion but not deleted yet. */
   #pendingDeletes = 0;
@@ -88,7 +93,9 @@ export class RecordTable {
     return this.#rowOf.find(text);
   }
 
-  /** Returns the row of a key that is known to exist, for example from a scan. Throws if the key is absent. */
+  /**
+   * Returns the row of a key that is known to exist, for example from a scan. Throws if the key is absent.
+   */
   rowOf(text: string): RowNumber {
     const row = this.#rowOf.find(text);
     invariant(row !== undefined, 'every key in the ordered key set must have a record');
@@ -96,8 +103,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns the record for a single-key read. If the value is on disk, it may be moved back into memory. Scans use
-   * `read` instead, which never moves a value.
+   * Returns the record for a single-key read. If the value is on disk, it may be moved back into memory.
+   * Scans use `read` instead, which never moves a value.
    */
   get(row: RowNumber, key: Bytes, wanted: ValueReadMode): KvRecord {
     return wanted === 'value'
@@ -138,7 +145,9 @@ export class RecordTable {
     return this.#order.sorted.count(range);
   }
 
-  /** Iterates over the keys of the range in order. No record may be created or deleted during the iteration. */
+  /**
+   * Iterates over the keys of the range in order. No record may be created or deleted during the iteration.
+   */
   eachKey(range: TextRange): Iterable<string> {
     return this.#order.sorted.each(range);
   }
@@ -154,7 +163,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns the number of the key's latest history event, or 0 if there is none. The event may already have been freed.
+   * Returns the number of the key's latest history event, or 0 if there is none. The event may already have
+   * been freed.
    */
   lastEvent(text: string): EventNumber {
     const row = this.#rowOf.find(text);
@@ -162,8 +172,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns the number of the key's last history event before the event numbered `boundary`. If history has no such
-   * event, the result is 0 or the number of a freed event; both are below `events.front`.
+   * Returns the number of the key's last history event before the event numbered `boundary`. If history has
+   * no such event, the result is 0 or the number of a freed event; both are below `events.front`.
    */
   lastEventBefore(boundary: EventNumber, text: string): EventNumber {
     const last = this.lastEvent(text);
@@ -171,7 +181,10 @@ export class RecordTable {
     return last < boundary ? last : events.previous(events.earliestKeyEventFrom(last, boundary));
   }
 
-  /** Returns the key's record as it was just before the history event numbered `boundary`; null if it did not exist. */
+  /**
+   * Returns the key's record as it was just before the history event numbered `boundary`; null if it did not
+   * exist.
+   */
   readBeforeEvent(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueReadMode): KvRecord | null {
     const row = this.#rowOf.find(text);
     const last = row === undefined ? this.#history.deletionEventOf(text) : this.#rows.lastEvent(row);
@@ -183,7 +196,10 @@ export class RecordTable {
     return record;
   }
 
-  /** Creates or overwrites the key's record. `row` must be the result of `find(text)`, and must exist for `keep`. */
+  /**
+   * Creates or overwrites the key's record. `row` must be the result of `find(text)`, and must exist for
+   * `keep`.
+   */
   put(
     text: string,
     row: RowNumber | undefined,
@@ -210,7 +226,9 @@ export class RecordTable {
     else this.#replace(row, changed, revision);
   }
 
-  /** Creates or overwrites a record with the given revisions and version. Its history event gets `revision`. */
+  /**
+   * Creates or overwrites a record with the given revisions and version. Its history event gets `revision`.
+   */
   import(record: KvRecord, revision: Revision): void {
     const text = keyToLatin1(record.key);
     const row = this.find(text);
@@ -235,7 +253,10 @@ export class RecordTable {
     this.#rows.writeKeepingValue(row, record, hash, event);
   }
 
-  /** Updates the digest, the leases and the deadlines for the record that is about to replace the one in `row`. */
+  /**
+   * Updates the digest, the leases and the deadlines for the record that is about to replace the one in
+   * `row`.
+   */
   #reindex(row: RowNumber, record: KvRecord, hash: Hash128): void {
     const text = this.#rows.keyTextOf(row);
     this.digest.subtract(this.#rows.hash(row));
@@ -285,8 +306,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. The table's `size`
-   * drops by the number of keys immediately, even before the iterator runs.
+   * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. The
+   * table's `size` drops by the number of keys immediately, even before the iterator runs.
    */
   removeKeys(texts: readonly string[], revision: Revision): Iterable<unknown> {
     this.#pendingDeletes += texts.length;
@@ -307,8 +328,8 @@ export class RecordTable {
   }
 
   /**
-   * Starts deleting all records in the range. Returns their count, and an iterator, `work`, that the caller must run to
-   * completion. Each step of `work` deletes one record, in key order.
+   * Starts deleting all records in the range. Returns their count, and an iterator, `work`, that the caller
+   * must run to completion. Each step of `work` deletes one record, in key order.
    */
   removeRange(
     range: TextRange,

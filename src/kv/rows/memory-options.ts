@@ -1,12 +1,18 @@
-/** The memory settings of a state machine, and the interface of the disk store for values that exceed its budget. */
+/**
+ * The memory settings of a state machine, and the interface of the disk store for values that exceed its
+ * budget.
+ */
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 
-/** A handle for a block of values that was moved to disk. The handle may be reused after the block is freed. */
+/**
+ * A handle for a block of values that was moved to disk. The handle may be reused after the block is freed.
+ */
 export type ColdBlockHandle = number;
 
 /**
- * Disk storage for the blocks of values that exceed a state machine's memory budget. The data is not needed after a
- * restart, so it is never fsynced. All calls are synchronous, because the state machine is synchronous.
+ * Disk storage for the blocks of values that exceed a state machine's memory budget. The data is not needed
+ * after a restart, so it is never fsynced. All calls are synchronous, because the state machine is
+ * synchronous.
  */
 export interface ColdBlockStore {
   /** Stores a block and returns its handle; null if there is no space now. Throws if the store is broken. */
@@ -25,19 +31,22 @@ export interface ColdBlockStore {
 /** Memory settings of a state machine. They may differ between nodes, because no response depends on them. */
 export interface MemoryOptions {
   /**
-   * 32-bit seed of the hash table of keys. Clients must not be able to guess it, or they could choose keys that
-   * collide.
+   * 32-bit seed of the hash table of keys. Clients must not be able to guess it, or they could choose keys
+   * that collide.
    */
   readonly keySeed: number;
   /** Size of the blocks into which values are packed. A block is written to disk and freed as a whole. */
   readonly blockBytes: number;
-  /** The memory budget for values, and the disk store for values beyond that budget; null to keep all in memory. */
+  /**
+   * The memory budget for values, and the disk store for values beyond that budget; null to keep all in
+   * memory.
+   */
   readonly spill: { readonly budgetBytes: number; readonly cold: ColdBlockStore } | null;
 }
 
 /**
- * Default size of the blocks into which values are packed, in bytes. At this size, writing a block to disk takes about
- * 50 µs, and the garbage collector sees one object instead of hundreds of values.
+ * Default size of the blocks into which values are packed, in bytes. At this size, writing a block to disk
+ * takes about 50 µs, and the garbage collector sees one object instead of hundreds of values.
  */
 export const VALUE_BLOCK_BYTES: number = 64 * 1_024;
 

@@ -1,17 +1,17 @@
 /**
- * The layout of a record in a row of 64 bytes, one cache line. Both current records and the old records that history
- * saves use this layout.
+ * The layout of a record in a row of 64 bytes, one cache line. Both current records and the old records that
+ * history saves use this layout.
  *
  *   byte  0  createRevision   float64        byte 32  hash                        4 × int32
  *         8  modRevision      float64             48  offset of the value          uint32
  *        16  version          float64             52  length of the value          uint32
  *        24  lease            int64               56  number of its key's last event float64
  *
- * A record that expires has no lease. Its deadline takes the place of the lease, as a float64, and its version is
- * stored with a minus sign to say so.
+ * A record that expires has no lease. Its deadline takes the place of the lease, as a float64, and its
+ * version is stored with a minus sign to say so.
  *
- * The row contains neither the key nor the value. The value is in a shared block (value-blocks.ts). The row has the
- * value's offset within that block, and the block's number is stored in a separate array.
+ * The row contains neither the key nor the value. The value is in a shared block (value-blocks.ts). The row
+ * has the value's offset within that block, and the block's number is stored in a separate array.
  */
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Bytes, KvRecord } from '../contract/operation-and-query-types.ts';
@@ -52,8 +52,8 @@ export function readRecord(fields: DataView, at: number, key: Bytes, value: Byte
 }
 
 /**
- * Adds the field only if there is a deadline. It names each field, because on Node.js 20 a spread that adds a field
- * leaves garbage in the old generation.
+ * Adds the field only if there is a deadline. It names each field, because on Node.js 20 a spread that adds a
+ * field leaves garbage in the old generation.
  */
 export function withDeadline(record: KvRecord, deadlineMs: number | undefined): KvRecord {
   if (deadlineMs === undefined) return record;
@@ -89,7 +89,9 @@ export function readValue(
   return values.read(block, fields.getUint32(at + VALUE_START_OFFSET, true), length);
 }
 
-/** Moves a record's value from the block `from` to the newest value block, and returns that block's number. */
+/**
+ * Moves a record's value from the block `from` to the newest value block, and returns that block's number.
+ */
 export function moveValue(
   fields: DataView,
   at: number,
@@ -103,8 +105,8 @@ export function moveValue(
 }
 
 /**
- * Copies a record's 64-byte row. The lease, hash, value offset and value length are copied as int32, because copying
- * them as float64 could change bit patterns that look like NaN.
+ * Copies a record's 64-byte row. The lease, hash, value offset and value length are copied as int32, because
+ * copying them as float64 could change bit patterns that look like NaN.
  */
 export function copyRow(from: DataView, fromAt: number, to: DataView, toAt: number): void {
   to.setFloat64(toAt + CREATE_REVISION_OFFSET, from.getFloat64(fromAt + CREATE_REVISION_OFFSET, true), true);

@@ -1,14 +1,14 @@
 /**
- * Stores the current records as 64-byte rows (record-layout.ts) in large buffers, called pages. A page never moves, and
- * is freed when it is empty. Records are not JavaScript objects, because millions of objects make a full garbage
- * collection slow.
+ * Stores the current records as 64-byte rows (record-layout.ts) in large buffers, called pages. A page never
+ * moves, and is freed when it is empty. Records are not JavaScript objects, because millions of objects make
+ * a full garbage collection slow.
  *
- * Each page has two side arrays: the block number of each row's value (value-blocks.ts), and each row's key. The key
- * strings are shared with `OrderedKeys`, so no key is in memory twice.
+ * Each page has two side arrays: the block number of each row's value (value-blocks.ts), and each row's key.
+ * The key strings are shared with `OrderedKeys`, so no key is in memory twice.
  *
- * Measured against one object and one Uint8Array per record (scripts/bench/kv.mjs, 16 B keys, 256 B values): a key
- * takes 94 B of heap instead of 298 B, and 430 B of memory instead of 570 B. A full collection with two million keys
- * takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
+ * Measured against one object and one Uint8Array per record (scripts/bench/kv.mjs, 16 B keys, 256 B values):
+ * a key takes 94 B of heap instead of 298 B, and 430 B of memory instead of 570 B. A full collection with two
+ * million keys takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */
 import { invariant } from '../../base/assert.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -50,16 +50,16 @@ const PAGE_ROWS = 1 << PAGE_BITS;
 export class RecordRows implements ValueOwnerTable {
   readonly #values: ValueBlocks;
   /**
-   * The pages, indexed by page number. A freed page leaves null here, and its number goes into `#freePageNumbers` for
-   * reuse.
+   * The pages, indexed by page number. A freed page leaves null here, and its number goes into
+   * `#freePageNumbers` for reuse.
    */
   readonly #pages: (RecordRowPage | null)[] = [];
   readonly #freePageNumbers: number[] = [];
   /** Numbers of the pages with a free row. */
   readonly #open: number[] = [];
   /**
-   * The page that was freed last, kept for reuse. Without it, repeatedly creating and deleting one key could allocate
-   * and free a whole page each time.
+   * The page that was freed last, kept for reuse. Without it, repeatedly creating and deleting one key could
+   * allocate and free a whole page each time.
    */
   #spare: RecordRowPage | null = null;
 
@@ -99,7 +99,10 @@ export class RecordRows implements ValueOwnerTable {
     return number;
   }
 
-  /** Frees the row but not its value. The value must already have been released, or taken over by a history event. */
+  /**
+   * Frees the row but not its value. The value must already have been released, or taken over by a history
+   * event.
+   */
   release(row: RowNumber): void {
     const page = this.#pageOf(row);
     if (isFull(page)) this.#open.push(row >>> PAGE_BITS);
@@ -119,8 +122,8 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   /**
-   * Writes a record into the row. This does not free the row's old value: that value must already have been released,
-   * or taken over by a history event.
+   * Writes a record into the row. This does not free the row's old value: that value must already have been
+   * released, or taken over by a history event.
    */
   write(row: RowNumber, record: KvRecord, hash: Hash128, lastEvent: number): void {
     const { fields, blocks } = this.#pageOf(row);
@@ -164,8 +167,8 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   /**
-   * Returns the row's value for a single-key read. Some reads from disk also move the value back into memory, so
-   * frequently read values end up in memory.
+   * Returns the row's value for a single-key read. Some reads from disk also move the value back into memory,
+   * so frequently read values end up in memory.
    */
   readValueAndMaybeCache(row: RowNumber): Bytes {
     const value = this.value(row);
@@ -179,15 +182,18 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   /**
-   * Copies the row into the buffer `target`, and returns the number of the block that holds its value. The owner of
-   * `target` becomes responsible for releasing that value.
+   * Copies the row into the buffer `target`, and returns the number of the block that holds its value. The
+   * owner of `target` becomes responsible for releasing that value.
    */
   copy(row: RowNumber, target: DataView, targetAt: number): BlockNumber {
     copyRow(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES, target, targetAt);
     return this.blockOf(row);
   }
 
-  /** Reverses `copy`: writes a saved record back into the row, which takes over the ownership of its value again. */
+  /**
+   * Reverses `copy`: writes a saved record back into the row, which takes over the ownership of its value
+   * again.
+   */
   restoreFrom(row: RowNumber, source: DataView, sourceAt: number, block: BlockNumber): void {
     const { fields, blocks } = this.#pageOf(row);
     copyRow(source, sourceAt, fields, slotInPage(row) * ROW_BYTES);

@@ -1,19 +1,21 @@
 /**
- * Stores the values of current records and of history, packed into blocks in the order of arrival. New values are
- * appended to the open block. When the memory budget is exceeded, the oldest blocks are moved to disk; these are called
- * cold blocks:
+ * Stores the values of current records and of history, packed into blocks in the order of arrival. New values
+ * are appended to the open block. When the memory budget is exceeded, the oldest blocks are moved to disk;
+ * these are called cold blocks:
  *
  *   cold ── cold ── … ── oldest in memory ── … ── newest ── open
  *                   └─────────────── budget ──────────────────┘
  *
- * A value keeps its block number and offset when its block moves to disk. Reading does not load a block back into
- * memory, so a scan cannot evict other values. Only `RecordRows.readValueAndMaybeCache` moves single values back.
+ * A value keeps its block number and offset when its block moves to disk. Reading does not load a block back
+ * into memory, so a scan cannot evict other values. Only `RecordRows.readValueAndMaybeCache` moves single
+ * values back.
  *
- * A value is owned by a record's row or a history event, which must release it. A block is freed when its last value
- * is released. Until then released values waste space in the block; `ValueDefragmenter` moves the live values out.
+ * A value is owned by a record's row or a history event, which must release it. A block is freed when its
+ * last value is released. Until then released values waste space in the block; `ValueDefragmenter` moves the
+ * live values out.
  *
- * A write that keeps its value gives the value another owner (`share`). In place of a block number, all owners then
- * hold the number of a `SharedValue`, so that the value can be moved without finding them.
+ * A write that keeps its value gives the value another owner (`share`). In place of a block number, all
+ * owners then hold the number of a `SharedValue`, so that the value can be moved without finding them.
  */
 import { invariant } from '../../base/assert.ts';
 import { mappedBytes } from '../../base/mapped-bytes.ts';
@@ -34,7 +36,9 @@ export interface ValueLocation {
 interface ValueBlock {
   readonly bytes: number;
   liveBytes: number;
-  /** Number of bytes in use from the start of the block. The rest is uninitialized and never written to disk. */
+  /**
+   * Number of bytes in use from the start of the block. The rest is uninitialized and never written to disk.
+   */
   filledBytes: number;
   /** The block's bytes; null if the block was moved to disk. */
   content: ArrayBufferLike | null;
@@ -61,9 +65,9 @@ export interface ValueStorageStats {
 }
 
 /**
- * How much of a record's value a response needs: the bytes, only the length, or nothing. A node uses `length` for a
- * response that it will neither send nor store, to avoid reading the value from disk. The length is still needed,
- * because all nodes must agree on whether the response exceeds the size limit.
+ * How much of a record's value a response needs: the bytes, only the length, or nothing. A node uses `length`
+ * for a response that it will neither send nor store, to avoid reading the value from disk. The length is
+ * still needed, because all nodes must agree on whether the response exceeds the size limit.
  */
 export type ValueReadMode = 'value' | 'length' | 'nothing';
 
@@ -71,31 +75,37 @@ const NO_LOCATION: ValueLocation = { block: NO_BLOCK, offset: 0 };
 const NOTHING: Bytes = new Uint8Array(0);
 const NOT_COLD: ColdBlockHandle = -1;
 /**
- * A value counts as large if it exceeds this fraction of the block size. If a large value does not fit in the block
- * that is being filled, it gets a block of its own. Starting a new shared block instead would waste the rest of the old
- * one.
+ * A value counts as large if it exceeds this fraction of the block size. If a large value does not fit in the
+ * block that is being filled, it gets a block of its own. Starting a new shared block instead would waste the
+ * rest of the old one.
  */
 const LARGE_VALUE_FRACTION = 1 / 4;
-/** If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks. */
+/**
+ * If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks.
+ */
 const BLOCKS_BETWEEN_TRIES = 64;
 /**
  * Defragmentation (moving live values out of mostly empty blocks) starts only when
- * `wasted bytes > live bytes + WASTE_MARGIN_BLOCKS * blockBytes`. This margin avoids defragmenting a small store.
+ * `wasted bytes > live bytes + WASTE_MARGIN_BLOCKS * blockBytes`. This margin avoids defragmenting a small
+ * store.
  */
 const WASTE_MARGIN_BLOCKS = 4;
 /**
- * If defragmentation finds no value to move, it pauses to avoid repeating the useless search. It resumes once the
- * values released since then add up to this fraction of the total size of all blocks.
+ * If defragmentation finds no value to move, it pauses to avoid repeating the useless search. It resumes once
+ * the values released since then add up to this fraction of the total size of all blocks.
  */
 const DEFRAG_RESUME_FRACTION = 1 / 8;
 /**
- * Every 8th single-key read from disk also moves its value back into memory. So frequently read values soon end up in
- * memory.
+ * Every 8th single-key read from disk also moves its value back into memory. So frequently read values soon
+ * end up in memory.
  */
 const COLD_READS_PER_PROMOTION = 8;
 /** A memory mapping consists of whole pages, so it would waste too much for a smaller block. */
 const MIN_MAPPED_BYTES = 16 * 1_024;
-/** Further blocks come from malloc, because Linux allows a process 65,530 mappings by default (`vm.max_map_count`). */
+/**
+ * Further blocks come from malloc, because Linux allows a process 65,530 mappings by default
+ * (`vm.max_map_count`).
+ */
 const MAX_MAPPED_BLOCKS = 20_000;
 
 export class ValueBlocks {
@@ -122,13 +132,13 @@ export class ValueBlocks {
   #coldReads = 0;
   #coldPointReads = 0;
   /**
-   * A buffer of zeros; `zeroFilledValue` returns slices of it. It is never written to, so it takes hardly any physical
-   * memory.
+   * A buffer of zeros; `zeroFilledValue` returns slices of it. It is never written to, so it takes hardly any
+   * physical memory.
    */
   #zeros = NOTHING;
   /**
-   * Blocks are moved to disk when memory use exceeds this threshold. It normally equals the memory budget, but is
-   * raised when the disk is full, to delay the next attempt.
+   * Blocks are moved to disk when memory use exceeds this threshold. It normally equals the memory budget,
+   * but is raised when the disk is full, to delay the next attempt.
    */
   #spillAboveBytes: number;
 
@@ -149,7 +159,10 @@ export class ValueBlocks {
     };
   }
 
-  /** Stores a copy of the value and returns its location. The caller owns the stored value and must release it. */
+  /**
+   * Stores a copy of the value and returns its location. The caller owns the stored value and must release
+   * it.
+   */
   add(value: Bytes): ValueLocation {
     const { length } = value;
     if (length === 0) return NO_LOCATION;
@@ -166,7 +179,10 @@ export class ValueBlocks {
     return { block: this.#openNumber, offset };
   }
 
-  /** Gives a value one more owner. Returns the number that the caller and the new owner must use for it from now on. */
+  /**
+   * Gives a value one more owner. Returns the number that the caller and the new owner must use for it from
+   * now on.
+   */
   share(number: BlockNumber, offset: number): BlockNumber {
     if (number === NO_BLOCK) return NO_BLOCK;
     const shared = this.#sharedValue(number);
@@ -179,7 +195,10 @@ export class ValueBlocks {
     return FIRST_SHARED + place;
   }
 
-  /** Moves a value, whose bytes are `value`, to the newest block. Returns the location that its owner must store. */
+  /**
+   * Moves a value, whose bytes are `value`, to the newest block. Returns the location that its owner must
+   * store.
+   */
   move(number: BlockNumber, value: Bytes): ValueLocation {
     const shared = this.#sharedValue(number);
     this.release(shared?.block ?? number, value.length);
@@ -238,9 +257,9 @@ export class ValueBlocks {
   }
 
   /**
-   * Moves the oldest blocks to disk while memory use exceeds the budget. `addedBytes` is the size of the block that was
-   * just allocated, and each call stops after moving twice that much. So a large excess, as after the disk was full, is
-   * written out gradually.
+   * Moves the oldest blocks to disk while memory use exceeds the budget. `addedBytes` is the size of the
+   * block that was just allocated, and each call stops after moving twice that much. So a large excess, as
+   * after the disk was full, is written out gradually.
    */
   #spillToDisk(addedBytes: number): void {
     const cold = this.#cold;
@@ -263,7 +282,10 @@ export class ValueBlocks {
     }
   }
 
-  /** Returns a value's bytes, from memory or disk. The caller must not modify them: they may be a view of the block. */
+  /**
+   * Returns a value's bytes, from memory or disk. The caller must not modify them: they may be a view of the
+   * block.
+   */
   read(number: BlockNumber, offset: number, length: number): Bytes {
     if (length === 0) return new Uint8Array(0);
     const shared = this.#sharedValue(number);
@@ -291,8 +313,8 @@ export class ValueBlocks {
   }
 
   /**
-   * Counts a single-key read from this block. Returns true if the caller should now move the value from disk back into
-   * memory.
+   * Counts a single-key read from this block. Returns true if the caller should now move the value from disk
+   * back into memory.
    */
   shouldMoveToMemory(number: BlockNumber): boolean {
     if (!this.isCold(number)) return false;
@@ -301,8 +323,8 @@ export class ValueBlocks {
   }
 
   /**
-   * Releases a value of `length` bytes, and frees its block if no live value remains there. Only the record or history
-   * event that owns the value may call this.
+   * Releases a value of `length` bytes, and frees its block if no live value remains there. Only the record
+   * or history event that owns the value may call this.
    */
   release(number: BlockNumber, length: number): void {
     if (length === 0) return;
@@ -342,7 +364,9 @@ export class ValueBlocks {
     return isHalfWasted && this.#releasedBytes >= this.#resumeDefragAtBytes;
   }
 
-  /** Pauses defragmentation until more values are released. Call it when a full search found no value to move. */
+  /**
+   * Pauses defragmentation until more values are released. Call it when a full search found no value to move.
+   */
   pauseDefragmentation(): void {
     this.#resumeDefragAtBytes = this.#releasedBytes + this.#allBytes * DEFRAG_RESUME_FRACTION;
   }
@@ -351,7 +375,9 @@ export class ValueBlocks {
     return this.#memoryBytes + this.#coldBytes;
   }
 
-  /** Whether live values fill less than half of the block. Always false for the block that is being filled. */
+  /**
+   * Whether live values fill less than half of the block. Always false for the block that is being filled.
+   */
   isSparse(number: BlockNumber): boolean {
     if (number === NO_BLOCK) return false;
     const block = this.#requireBlock(number);

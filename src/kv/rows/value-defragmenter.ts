@@ -1,10 +1,13 @@
 /**
- * Defragments value storage: moves live values out of mostly empty blocks, so that these blocks can be freed. Otherwise
- * one small value could keep a block of two hundred times its size allocated.
+ * Defragments value storage: moves live values out of mostly empty blocks, so that these blocks can be freed.
+ * Otherwise one small value could keep a block of two hundred times its size allocated.
  */
 import type { BlockNumber, ValueBlocks } from './value-blocks.ts';
 
-/** A table of numbered items, each of which may own a stored value. The items are either records or history events. */
+/**
+ * A table of numbered items, each of which may own a stored value. The items are either records or history
+ * events.
+ */
 export interface ValueOwnerTable {
   readonly front: number;
   /** One more than the highest item number. */
@@ -22,7 +25,8 @@ export class ValueDefragmenter {
   readonly #values: ValueBlocks;
   readonly #tables: readonly ValueOwnerTable[];
   /**
-   * The cursor of the search for values to move: `#table` is an index into `#tables`, `#cursor` an item in that table.
+   * The cursor of the search for values to move: `#table` is an index into `#tables`, `#cursor` an item in
+   * that table.
    */
   #table = 0;
   #cursor = 0;
@@ -35,8 +39,8 @@ export class ValueDefragmenter {
   }
 
   /**
-   * Continues moving values out of mostly empty blocks. `maxCost` limits the work; one unit is the time to examine one
-   * record or history event, about 10 ns.
+   * Continues moving values out of mostly empty blocks. `maxCost` limits the work; one unit is the time to
+   * examine one record or history event, about 10 ns.
    */
   advance(maxCost: number): void {
     if (!this.#values.isFragmented) return;
@@ -57,8 +61,8 @@ export class ValueDefragmenter {
   }
 
   /**
-   * Advances the cursor to the next item and returns that item's table. At the end of a table, it switches to the next
-   * table and returns null.
+   * Advances the cursor to the next item and returns that item's table. At the end of a table, it switches to
+   * the next table and returns null.
    */
   #advanceCursor(): ValueOwnerTable | null {
     const table = this.#tables[this.#table];

@@ -1,6 +1,7 @@
 /**
- * Maintains the hash of all sessions and their stored responses. The hash is rarely read, and most responses are
- * dropped between two reads. So hashing is lazy: a new or changed item is only marked as pending (`isOpen`).
+ * Maintains the hash of all sessions and their stored responses. The hash is rarely read, and most responses
+ * are dropped between two reads. So hashing is lazy: a new or changed item is only marked as pending
+ * (`isOpen`).
  *
  *   item added or changed   mark it as pending; hash it when the digest is read, or when too many items are pending
  *   item removed            subtract its hash from the digest, if it was ever hashed
@@ -13,8 +14,8 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
 
 /**
- * The hashing state of a session or a stored response. The state is kept on the object itself, because looking it up in
- * a map would cost as much as hashing.
+ * The hashing state of a session or a stored response. The state is kept on the object itself, because
+ * looking it up in a map would cost as much as hashing.
  */
 interface DigestItem {
   /** This item's hash as it was added to the digest; null if the item is not in the digest. */
@@ -25,7 +26,9 @@ interface DigestItem {
 
 export type HashedSession = SessionFields & DigestItem;
 
-/** A response that a session stores. `response` is null if the request was canceled by a `resolve` operation. */
+/**
+ * A response that a session stores. `response` is null if the request was canceled by a `resolve` operation.
+ */
 export interface HashedResponse extends DigestItem {
   readonly session: bigint;
   readonly sequence: number;
@@ -35,10 +38,9 @@ export interface HashedResponse extends DigestItem {
 }
 
 /**
- * If more than this many sessions and responses wait to be added to the digest, they are all hashed at once, which
- * takes a millisecond or two. Closed sessions and dropped responses do not count. `#pruneOrHashDirtyItems` checks this
- * limit
- * whenever the backlog has doubled in length.
+ * If more than this many sessions and responses wait to be added to the digest, they are all hashed at once,
+ * which takes a millisecond or two. Closed sessions and dropped responses do not count.
+ * `#pruneOrHashDirtyItems` checks this limit whenever the backlog has doubled in length.
  */
 const MAX_DIRTY = 2_048;
 const MAX_DIRTY_BYTES = 1 << 20;

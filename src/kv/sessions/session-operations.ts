@@ -19,9 +19,9 @@ import { MAX_SESSION_TTL_MS, type SessionTable, type StoredSession } from './ses
 type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
 
 /**
- * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed before, or
- * a failure if the session rejects the request. If the request is new, returns the room for its response in bytes: it
- * must then be executed, and its response stored.
+ * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed
+ * before, or a failure if the session rejects the request. If the request is new, returns the room for its
+ * response in bytes: it must then be executed, and its response stored.
  */
 export function admitToSession(
   state: SessionTableState,
@@ -44,7 +44,10 @@ export function admitToSession(
   return roomBytes;
 }
 
-/** Drops the responses that the request acknowledges. Returns its session, or a failure if it may not use the session. */
+/**
+ * Drops the responses that the request acknowledges. Returns its session, or a failure if it may not use the
+ * session.
+ */
 export function applyAcknowledgement(
   state: SessionTableState,
   request: CommittedRequest,
@@ -57,7 +60,9 @@ export function applyAcknowledgement(
   return session;
 }
 
-/** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */
+/**
+ * Returns the session with this id, or a failure if the session does not exist or belongs to another client.
+ */
 function findOwnSession(
   { tables, principal, permissions }: SessionTableState,
   id: bigint,
@@ -110,9 +115,9 @@ function openSession(
 }
 
 /**
- * Closes a session, given its secret id or its public number. With the secret id, `isSameOwner` decides, so a client
- * without credentials may close its session from a new IP address. Any client may know the public number, so closing by
- * number requires exactly the identity that opened the session.
+ * Closes a session, given its secret id or its public number. With the secret id, `isSameOwner` decides, so a
+ * client without credentials may close its session from a new IP address. Any client may know the public
+ * number, so closing by number requires exactly the identity that opened the session.
  */
 function closeSession(state: SessionTableState, idOrNumber: bigint): HandlerResult<'sessionClose'> {
   const { sessions } = state.tables;
@@ -139,7 +144,10 @@ function renewSession(state: SessionTableState, id: bigint): number {
   return session.ttlMs;
 }
 
-/** Removes the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the expiry. */
+/**
+ * Removes the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the
+ * expiry.
+ */
 function expireSessions(state: SessionTableState, ids: readonly bigint[], term: number): bigint[] {
   if (term !== state.term) return [];
   const { sessions } = state.tables;
@@ -163,9 +171,9 @@ function lookUpOrCancelRequest(
   }
   const stored = session.responses.get(sequence);
   if (stored === undefined) {
-    // The request was not applied, so cancel it by storing a null response. The session then rejects the request if it
-    // arrives later. The limit for one session is ignored here, because a null response is small and the client will
-    // soon acknowledge it.
+    // The request was not applied, so cancel it by storing a null response. The session then rejects the
+    // request if it arrives later. The limit for one session is ignored here, because a null response is
+    // small and the client will soon acknowledge it.
     if (sessions.roomFor(session, sequence, state.weight) === 0) {
       return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }

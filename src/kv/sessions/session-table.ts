@@ -1,6 +1,6 @@
 /**
- * The table of client sessions, a part of the replicated state. A session stores each response until the client
- * acknowledges it. The default limits are:
+ * The table of client sessions, a part of the replicated state. A session stores each response until the
+ * client acknowledges it. The default limits are:
  *
  *   sessions                 10,000; a client may open another only while it owns fewer sessions than the table
  *                            has free slots (principal-quotas.ts)
@@ -8,9 +8,9 @@
  *   bytes per session        a session with 1 MiB admits only its oldest unacknowledged request
  *   bytes of all sessions    256 MiB
  *
- * Half of these 256 MiB is a reserve of 13 KiB for the oldest unacknowledged request of each session. Acknowledgements
- * are cumulative, so the client needs that response before it can free any other. The other half is shared: a principal
- * may use as much of it as then remains free.
+ * Half of these 256 MiB is a reserve of 13 KiB for the oldest unacknowledged request of each session.
+ * Acknowledgements are cumulative, so the client needs that response before it can free any other. The other
+ * half is shared: a principal may use as much of it as then remains free.
  */
 
 import { IdMap } from '../../base/id-map.ts';
@@ -32,8 +32,8 @@ import { type HashedResponse, type HashedSession, SessionDigest } from './sessio
 
 /**
  * Upper limit for a session's TTL, in milliseconds; ten times what the SDK uses. It is long enough for a
- * session to survive a failover or a paused client. A higher limit would let abandoned sessions fill the table for
- * longer.
+ * session to survive a failover or a paused client. A higher limit would let abandoned sessions fill the
+ * table for longer.
  */
 export const MAX_SESSION_TTL_MS = 600_000;
 
@@ -49,7 +49,9 @@ interface NewSession extends Pick<StoredSession, 'id' | 'number' | 'ttlMs' | 'de
   readonly principal: Principal;
 }
 
-/** The stored outcome of a request. `response` is null if the request was canceled by a `resolve` operation. */
+/**
+ * The stored outcome of a request. `response` is null if the request was canceled by a `resolve` operation.
+ */
 export interface StoredResponse {
   readonly response: OperationResponse | null;
   readonly bytes: number;
@@ -81,7 +83,10 @@ export class SessionTable {
   readonly #idleLimiter = new IdleMapLimiter();
   readonly #limits: StateLimits;
   readonly #meter: WorkMeter;
-  /** Cache of the last session looked up. Consecutive requests often share a session, and bigint map keys are slow. */
+  /**
+   * Cache of the last session looked up. Consecutive requests often share a session, and bigint map keys are
+   * slow.
+   */
   #last: SessionTableRow | undefined;
   #allBytes = 0;
 
@@ -145,8 +150,8 @@ export class SessionTable {
     this.captured.copyBeforeChange(row);
     this.#meter.charge(COST_US.row * row.responses.size);
     for (const stored of row.responses.values()) this.#digest.removeResponse(stored);
-    // Clear the map of responses so that they can be garbage collected. The map itself may outlive the session, because
-    // `#idleLimiter` can still refer to it.
+    // Clear the map of responses so that they can be garbage collected. The map itself may outlive the
+    // session, because `#idleLimiter` can still refer to it.
     row.responses.clear();
     this.#digest.removeSession(row);
     this.#adjustByteUsage(row, -row.bytes);
@@ -174,8 +179,8 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
     this.captured.copyBeforeChange(row);
-    // A session stores responses for at most `maxUnacknowledged` sequence numbers after the last acknowledged one. So
-    // the loop can stop there, even if `through` is far higher.
+    // A session stores responses for at most `maxUnacknowledged` sequence numbers after the last acknowledged
+    // one. So the loop can stop there, even if `through` is far higher.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.maxUnacknowledged);
     this.#meter.charge(COST_US.element * (last - row.acknowledgedThrough));
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
@@ -186,8 +191,8 @@ export class SessionTable {
   }
 
   /**
-   * Returns the size of the largest response that the session can store for `sequence`. Returns 0 if the client must
-   * first acknowledge earlier responses. `weight` multiplies the principal's share.
+   * Returns the size of the largest response that the session can store for `sequence`. Returns 0 if the
+   * client must first acknowledge earlier responses. `weight` multiplies the principal's share.
    */
   roomFor({ acknowledgedThrough, owner }: StoredSession, sequence: number, weight: number): number {
     const { maxSessions, maxUnacknowledged, maxAllBytes } = this.#limits;
@@ -204,7 +209,9 @@ export class SessionTable {
     return bytes >= this.#limits.maxSessionBytes && sequence > acknowledgedThrough + 1;
   }
 
-  /** Stores a copy of the response. Checks no limit, because restoring a snapshot must accept every response. */
+  /**
+   * Stores a copy of the response. Checks no limit, because restoring a snapshot must accept every response.
+   */
   storeResponse(
     id: bigint,
     sequence: number,

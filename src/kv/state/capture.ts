@@ -1,7 +1,7 @@
 /**
- * Provides a point-in-time view of the state for writing a snapshot. Creating the view is almost free. Its rows are
- * then read in small steps, while new log entries are applied. If an entry changes data that was not read yet, the old
- * version is kept for the view.
+ * Provides a point-in-time view of the state for writing a snapshot. Creating the view is almost free. Its
+ * rows are then read in small steps, while new log entries are applied. If an entry changes data that was not
+ * read yet, the old version is kept for the view.
  */
 import { invariant } from '../../base/assert.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
@@ -12,12 +12,14 @@ import { CapturedHistory, type RecordOrder } from './captured-history.ts';
 import type { KvState, KvTables } from './state.ts';
 
 /**
- * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It yields
- * after this much work of that entry, which takes about as long as producing one page of rows.
+ * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It
+ * yields after this much work of that entry, which takes about as long as producing one page of rows.
  */
 const PAGE_US = 512;
 
-/** The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored. */
+/**
+ * The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored.
+ */
 type CapturedTables = { readonly [K in keyof KvTables]: Iterable<readonly TableRows[K][]> };
 
 export class StateCapture {
@@ -33,7 +35,10 @@ export class StateCapture {
   readonly #history: CapturedHistory;
   readonly #leaseLimit: readonly TableRows['leaseLimit'][];
   readonly #imports: readonly TableRows['imports'][];
-  /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
+  /**
+   * A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no
+   * copy-on-write.
+   */
   readonly #fences: readonly TableRows['fences'][];
   readonly #access: Iterable<readonly TableRows['access'][]>;
   readonly #logins: readonly TableRows['logins'][];
@@ -63,8 +68,9 @@ export class StateCapture {
   }
 
   /**
-   * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two pages.
-   * `maxCost` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
+   * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two
+   * pages. `maxCost` limits the work per page (see `RowPage`). With the default, a page takes less than half
+   * a millisecond.
    */
   *pages(maxCost: number = DEFAULT_PAGE_COST): Generator<readonly StateRow[]> {
     invariant(!this.#hasStarted, 'state snapshot can be read only once');
@@ -103,7 +109,10 @@ export class StateCapture {
     }
   }
 
-  /** Closes this view. Always call it: until then, history events that `pages` has not reached cannot be freed. */
+  /**
+   * Closes this view. Always call it: until then, history events that `pages` has not reached cannot be
+   * freed.
+   */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;

@@ -1,9 +1,11 @@
 /**
- * Reads records and history as they were when a snapshot began, although both keep changing. It first yields the
- * records as they were just before the oldest readable revision, and then all history events from that revision on.
+ * Reads records and history as they were when a snapshot began, although both keep changing. It first yields
+ * the records as they were just before the oldest readable revision, and then all history events from that
+ * revision on.
  *
- * History keeps each event until it has been yielded, because the snapshot may need the old record that the event
- * stores. After that the event may be freed: the remaining rows are built only from later events and current records.
+ * History keeps each event until it has been yielded, because the snapshot may need the old record that the
+ * event stores. After that the event may be freed: the remaining rows are built only from later events and
+ * current records.
  *
  *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
  *   #start                                #boundary
@@ -23,8 +25,8 @@ import { RowPage } from '../tables/row-page.ts';
 const PAGE_KEYS = 256;
 
 /**
- * The order of the records in a snapshot. `as stored` needs no sorted keys, and reads values on disk mostly in sequence,
- * but no entry may be applied until the snapshot is complete.
+ * The order of the records in a snapshot. `as stored` needs no sorted keys, and reads values on disk mostly
+ * in sequence, but no entry may be applied until the snapshot is complete.
  */
 export type RecordOrder = 'by key' | 'as stored';
 
@@ -85,8 +87,8 @@ export class CapturedHistory {
   }
 
   /**
-   * Returns the next batch of keys from `start` on. Deleted keys are included, because they may have existed at the
-   * revision that the snapshot reads.
+   * Returns the next batch of keys from `start` on. Deleted keys are included, because they may have existed
+   * at the revision that the snapshot reads.
    */
   #nextKeyBatch(start: string): string[] {
     const range = { start, end: null };
@@ -96,7 +98,8 @@ export class CapturedHistory {
   }
 
   /**
-   * Returns the key's record as it was just before the snapshot's oldest history event; null if it did not exist then.
+   * Returns the key's record as it was just before the snapshot's oldest history event; null if it did not
+   * exist then.
    */
   #recordBeforeOldestEvent(text: string): KvRecord | null {
     const key = latin1ToBytes(text);
@@ -119,8 +122,8 @@ export class CapturedHistory {
   }
 
   /**
-   * Returns the snapshot row for an event. An event stores only the old record, so the new record is taken from the
-   * key's next event, or from the current state.
+   * Returns the snapshot row for an event. An event stores only the old record, so the new record is taken
+   * from the key's next event, or from the current state.
    */
   #eventRow(event: EventNumber): TableRows['history'] {
     const { events } = this.#history;

@@ -1,6 +1,7 @@
 /**
- * Prepares the state of a cluster that is restored from a backup. The old cluster may have kept running after the
- * backup was taken, and the same backup may have been restored before. The new cluster knows nothing of either:
+ * Prepares the state of a cluster that is restored from a backup. The old cluster may have kept running after
+ * the backup was taken, and the same backup may have been restored before. The new cluster knows nothing of
+ * either:
  *
  *   revisions   begin at the number of microseconds since 2026. No cluster makes a million revisions per second, so
  *               with correct clocks this is above every revision issued before. Records keep their revisions.
@@ -23,12 +24,17 @@ import type { KvState } from './state.ts';
 
 /** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
 const REVISION_EPOCH_MS = 1_767_225_600_000;
-/** The highest revision at which a cluster may begin. It leaves 10^15 revisions below 2^53; clocks reach it in 2279. */
+/**
+ * The highest revision at which a cluster may begin. It leaves 10^15 revisions below 2^53; clocks reach it
+ * in 2279.
+ */
 export const MAX_FIRST_REVISION = 8e15;
 /** The offset of generated ids has 62 bits. So ids stay positive 64-bit integers up to log index 2^42. */
 const ID_OFFSET_BITS = 62;
 
-/** Returns the first revision of a cluster that is restored at this time, given in milliseconds since 1970. */
+/**
+ * Returns the first revision of a cluster that is restored at this time, given in milliseconds since 1970.
+ */
 export function revisionFromTimestamp(timeOfDayMs: number): Revision {
   return Math.floor((timeOfDayMs - REVISION_EPOCH_MS) * 1_000);
 }
@@ -38,7 +44,10 @@ export interface NewClusterIdentity {
   readonly revision: Revision;
   /** The id of the new cluster, in hexadecimal. */
   readonly clusterId: string;
-  /** The whole milliseconds that have passed for expiring keys and delayed jobs. Without it, they keep their times. */
+  /**
+   * The whole milliseconds that have passed for expiring keys and delayed jobs. Without it, they keep their
+   * times.
+   */
   readonly ageMs?: number | undefined;
 }
 
@@ -78,7 +87,10 @@ export function resetStateForNewCluster(
   return due;
 }
 
-/** Deletes the keys that are due, and counts the jobs that are. The first leader moves those, and expires each `dedupId`. */
+/**
+ * Deletes the keys that are due, and counts the jobs that are. The first leader moves those, and expires each
+ * `dedupId`.
+ */
 function expireUntil(
   { tables: { records } }: KvState,
   clusterTimeMs: number,

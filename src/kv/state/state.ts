@@ -1,6 +1,6 @@
 /**
- * The whole replicated state: the tables, plus a few numbers such as the revision. To add a table, add it to `KvTables`
- * below; the state's hash and its snapshots are derived from that interface.
+ * The whole replicated state: the tables, plus a few numbers such as the revision. To add a table, add it to
+ * `KvTables` below; the state's hash and its snapshots are derived from that interface.
  */
 
 import { invariant } from '../../base/assert.ts';
@@ -47,7 +47,9 @@ interface HashedTable {
 export class KvState extends ApplyProgress {
   readonly tables: KvTables;
   readonly limits: StateLimits;
-  /** Stores the bytes of all values, in memory or on disk. The placement of a value may differ between nodes. */
+  /**
+   * Stores the bytes of all values, in memory or on disk. The placement of a value may differ between nodes.
+   */
   readonly values: ValueBlocks;
   /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
   readonly times = new RevisionTimes();
@@ -58,7 +60,8 @@ export class KvState extends ApplyProgress {
   /** Null unless the store is full. Not replicated. */
   drainReserve: DrainReserve | null = null;
   /**
-   * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
+   * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the
+   * state.
    */
   readonly unfinished = new PartiallyAppliedEntry(this.meter);
   /** See `StateMachine.sortKeysAt`. Not replicated. */
@@ -77,8 +80,8 @@ export class KvState extends ApplyProgress {
   }
 
   /**
-   * Returns the parts of the state that reads need. `wanted` says whether the reads return the bytes of values, only
-   * their lengths, or neither. `clusterTimeMs` counts if it is later than the last entry.
+   * Returns the parts of the state that reads need. `wanted` says whether the reads return the bytes of
+   * values, only their lengths, or neither. `clusterTimeMs` counts if it is later than the last entry.
    */
   readView(wanted: ValueReadMode = 'value', clusterTimeMs = 0): ReadView {
     const { records, history } = this.tables;
@@ -108,8 +111,8 @@ export class KvState extends ApplyProgress {
   }
 
   /**
-   * Returns the hash of the state: all tables, the revision, the replicated clock, the oldest readable revision and the
-   * origin. The applied index is left out, so a no-op entry does not change the hash.
+   * Returns the hash of the state: all tables, the revision, the replicated clock, the oldest readable
+   * revision and the origin. The applied index is left out, so a no-op entry does not change the hash.
    */
   digest(): string {
     const all = new SetDigest();

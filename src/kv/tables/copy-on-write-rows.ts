@@ -1,22 +1,23 @@
 /**
- * A copy-on-write view of a table for a snapshot. It yields the rows as they were when the snapshot began, although the
- * table keeps changing. Code that is about to change or remove a row must call `copyBeforeChange` first.
+ * A copy-on-write view of a table for a snapshot. It yields the rows as they were when the snapshot began,
+ * although the table keeps changing. Code that is about to change or remove a row must call
+ * `copyBeforeChange` first.
  *
  *   since the snapshot began, the row was      it is yielded
  *   not changed                                when the iteration reaches it
  *   changed or removed before it was reached   at the end, from a copy made before the change
  *   added                                      never
  *
- * So beginning a snapshot takes no time. Copying the table instead would block the node for 20 ms with 100,000 leases,
- * and for 45 ms with 10,000 sessions of 200 responses each.
+ * So beginning a snapshot takes no time. Copying the table instead would block the node for 20 ms with
+ * 100,000 leases, and for 45 ms with 10,000 sessions of 200 responses each.
  */
 import { RowPage } from './row-page.ts';
 
 export interface CopyOnWriteRow {
   /**
-   * The serial number of a snapshot that must skip this row when it iterates over the table. It is set when the
-   * snapshot has read or copied the row. A new row gets the number of the latest snapshot, which began before the row
-   * existed.
+   * The serial number of a snapshot that must skip this row when it iterates over the table. It is set when
+   * the snapshot has read or copied the row. A new row gets the number of the latest snapshot, which began
+   * before the row existed.
    */
   capture: number;
 }
@@ -39,8 +40,8 @@ export class CopyOnWriteRows<Row extends CopyOnWriteRow, SnapshotRow> {
   }
 
   /**
-   * The serial number of the latest snapshot. Store it in the `capture` field of each new row, so that a snapshot in
-   * progress does not include rows that were added after it began.
+   * The serial number of the latest snapshot. Store it in the `capture` field of each new row, so that a
+   * snapshot in progress does not include rows that were added after it began.
    */
   get capture(): number {
     return this.#capture;
@@ -56,7 +57,10 @@ export class CopyOnWriteRows<Row extends CopyOnWriteRow, SnapshotRow> {
     this.#copiedRows = [];
   }
 
-  /** Call this before changing or removing a row. It copies the row if a snapshot in progress has not read it yet. */
+  /**
+   * Call this before changing or removing a row. It copies the row if a snapshot in progress has not read it
+   * yet.
+   */
   copyBeforeChange(row: Row): void {
     if (this.#isOpen && row.capture !== this.#capture) this.#copiedRows.push(this.#captureRow(row));
   }
@@ -66,11 +70,14 @@ export class CopyOnWriteRows<Row extends CopyOnWriteRow, SnapshotRow> {
     return this.#toSnapshotRows(row);
   }
 
-  /** Yields the captured rows in pages, which may be empty. Call it once, between `beginSnapshot` and `endSnapshot`. */
+  /**
+   * Yields the captured rows in pages, which may be empty. Call it once, between `beginSnapshot` and
+   * `endSnapshot`.
+   */
   *pages(maxCost: number): Generator<readonly SnapshotRow[]> {
     const page = new RowPage<SnapshotRow>(maxCost);
-    // The table may change while this generator is paused. That is safe, because a Map iterator skips removed rows and
-    // visits new rows last.
+    // The table may change while this generator is paused. That is safe, because a Map iterator skips removed
+    // rows and visits new rows last.
     for (const row of this.#table.values()) {
       if (row.capture === this.#capture) page.add(null);
       else for (const toSnapshotRows of this.#captureRow(row)) page.add(toSnapshotRows);

@@ -1,7 +1,7 @@
 /**
- * Tracks which lease or session expires next, in a binary min-heap ordered by (deadline, id). When a deadline changes,
- * the stale entry stays in the heap and is skipped when it reaches the top. So a renewal, the most frequent change,
- * costs only one push. The heap is rebuilt when over half of its entries are stale.
+ * Tracks which lease or session expires next, in a binary min-heap ordered by (deadline, id). When a deadline
+ * changes, the stale entry stays in the heap and is skipped when it reaches the top. So a renewal, the most
+ * frequent change, costs only one push. The heap is rebuilt when over half of its entries are stale.
  */
 import { invariant } from '../../base/assert.ts';
 import { IdMap } from '../../base/id-map.ts';
@@ -34,7 +34,9 @@ export class DeadlineHeap {
     this.#deadlineOf.delete(id);
   }
 
-  /** Returns the id with the earliest deadline; null if there are no deadlines. Ties go to the smallest id. */
+  /**
+   * Returns the id with the earliest deadline; null if there are no deadlines. Ties go to the smallest id.
+   */
   first(): bigint | null {
     for (;;) {
       const entry = this.#heap[0];
@@ -45,7 +47,8 @@ export class DeadlineHeap {
   }
 
   /**
-   * Returns the ids whose deadline has passed, earliest first. Stops at the first id for which `accepts` returns false.
+   * Returns the ids whose deadline has passed, earliest first. Stops at the first id for which `accepts`
+   * returns false.
    */
   expiredIds(timeMs: number, accepts: (id: bigint) => boolean): bigint[] {
     const found = new IdMap<bigint, DeadlineEntry>();
@@ -53,8 +56,8 @@ export class DeadlineHeap {
       const id = this.first();
       const entry = this.#heap[0];
       if (id === null || entry === undefined || entry.deadlineMs > timeMs) break;
-      // Call `accepts` only once per id. An id can come up twice: if its deadline was changed and then changed back,
-      // the heap has two valid entries for it.
+      // Call `accepts` only once per id. An id can come up twice: if its deadline was changed and then
+      // changed back, the heap has two valid entries for it.
       if (!found.has(id) && !accepts(id)) break;
       found.set(id, entry);
       this.#pop();
@@ -69,7 +72,8 @@ export class DeadlineHeap {
 
   #rebuild(): void {
     this.#heap = [];
-    // A push takes constant time on average. So this is faster than sorting, which matters with a million leases.
+    // A push takes constant time on average. So this is faster than sorting, which matters with a million
+    // leases.
     for (const [id, deadlineMs] of this.#deadlineOf) this.#push({ deadlineMs, id });
   }
 

@@ -1,9 +1,10 @@
 /**
- * Tracks which key expires next. It is a sorted set of strings, each of them a deadline followed by a key. So the order
- * is the same on every node, however the node got its records.
+ * Tracks which key expires next. It is a sorted set of strings, each of them a deadline followed by a key. So
+ * the order is the same on every node, however the node got its records.
  *
- * Leases and sessions use deadline-heap.ts, which suits frequent renewals of few rows. That heap is rebuilt as a whole
- * from time to time, which would block a node that has millions of deadlines. Here every change costs a binary search.
+ * Leases and sessions use deadline-heap.ts, which suits frequent renewals of few rows. That heap is rebuilt
+ * as a whole from time to time, which would block a node that has millions of deadlines. Here every change
+ * costs a binary search.
  */
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import { keyWeight } from '../../ops/records.ts';
@@ -38,7 +39,9 @@ export class KeyDeadlines {
     return deadlineMs;
   }
 
-  /** Changes the deadline of a key. A key that does not exist or does not expire has the deadline undefined. */
+  /**
+   * Changes the deadline of a key. A key that does not exist or does not expire has the deadline undefined.
+   */
   move(text: string, fromMs: number | undefined, toMs: number | undefined): void {
     if (fromMs === toMs) return;
     if (fromMs === undefined) this.#addWeight(text, keyWeight(text.length));

@@ -1,12 +1,13 @@
 /**
- * A hash table that maps keys to numbers, such as row numbers or history event numbers. It does not store the keys
- * themselves: a callback returns the key for a stored number. Each slot is two cells of an Int32Array:
+ * A hash table that maps keys to numbers, such as row numbers or history event numbers. It does not store the
+ * keys themselves: a callback returns the key for a stored number. Each slot is two cells of an Int32Array:
  *
  *   │ hash, number │ (free) │ hash, number │ hash, number │ (free) │ …
  *
- * Compared with a Map, a lookup touches half as much memory, and the garbage collector has no objects to examine. With
- * a million keys, a lookup takes 0.5 µs instead of 0.9 µs, and an insert 1.0 µs instead of 1.9 µs. The table is split
- * into 256 parts that grow independently, so a resize takes only 0.1 ms with a million keys.
+ * Compared with a Map, a lookup touches half as much memory, and the garbage collector has no objects to
+ * examine. With a million keys, a lookup takes 0.5 µs instead of 0.9 µs, and an insert 1.0 µs instead of 1.9
+ * µs. The table is split into 256 parts that grow independently, so a resize takes only 0.1 ms with a million
+ * keys.
  */
 import { invariant } from '../../base/assert.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
@@ -32,7 +33,10 @@ export class KeyHashTable {
   readonly #meter: WorkMeter;
   readonly #shards: readonly HashShard[];
 
-  /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
+  /**
+   * `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that
+   * collide.
+   */
   constructor(meter: WorkMeter, seed: number, textOf: KeyExtractor) {
     this.#meter = meter;
     this.#seed = seed;
@@ -45,8 +49,8 @@ export class KeyHashTable {
   }
 
   /**
-   * Maps the key `text`, which must be absent, to the number `item` (0 to `MAX_ITEM_NUMBER`). `textOf(item)` must return this
-   * key for as long as the key is in the table.
+   * Maps the key `text`, which must be absent, to the number `item` (0 to `MAX_ITEM_NUMBER`). `textOf(item)`
+   * must return this key for as long as the key is in the table.
    */
   add(text: string, item: number): void {
     invariant(item >= 0 && item <= MAX_ITEM_NUMBER, 'key hash table values must be from 0 to 2^32 - 2');
@@ -75,7 +79,9 @@ export class KeyHashTable {
 /** One of the 256 parts of the hash table. Uses open addressing with linear probing. */
 class HashShard {
   readonly #textOf: KeyExtractor;
-  /** The slots, as pairs of hash and number. Numbers are stored plus one, so that a free slot is all zeros. */
+  /**
+   * The slots, as pairs of hash and number. Numbers are stored plus one, so that a free slot is all zeros.
+   */
   #cells = new Int32Array(MIN_SLOTS * CELLS);
   #count = 0;
 
@@ -119,7 +125,10 @@ class HashShard {
     }
   }
 
-  /** Frees a slot by backward-shift deletion: moves later keys into the gap if probing would otherwise miss them. */
+  /**
+   * Frees a slot by backward-shift deletion: moves later keys into the gap if probing would otherwise miss
+   * them.
+   */
   #freeSlot(freed: number): void {
     const cells = this.#cells;
     const last = cells.length - 1;
@@ -144,7 +153,10 @@ class HashShard {
   }
 }
 
-/** Returns the number stored in the slot at offset `at`. Numbers are stored plus one; 0 (`FREE`) is an empty slot. */
+/**
+ * Returns the number stored in the slot at offset `at`. Numbers are stored plus one; 0 (`FREE`) is an empty
+ * slot.
+ */
 function itemAt(cells: Int32Array, at: number): number {
   return (cells[at + 1] ?? FREE) >>> 0;
 }
@@ -166,7 +178,8 @@ function nextSlot(cells: Int32Array, at: number): number {
 }
 
 /**
- * Jenkins's one-at-a-time hash (1997), as a signed 32-bit number. It only selects slots, so no response depends on it.
+ * Jenkins's one-at-a-time hash (1997), as a signed 32-bit number. It only selects slots, so no response
+ * depends on it.
  */
 function hashOf(text: string, seed: number): number {
   let hash = seed | 0;

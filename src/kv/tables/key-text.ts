@@ -1,10 +1,12 @@
 /**
- * Converts keys to and from their in-memory form: a string with one character per byte (Latin-1). Unlike byte arrays,
- * strings work as Map keys and can be compared with `<`, in byte order. Keys need not be valid UTF-8.
+ * Converts keys to and from their in-memory form: a string with one character per byte (Latin-1). Unlike byte
+ * arrays, strings work as Map keys and can be compared with `<`, in byte order. Keys need not be valid UTF-8.
  */
 import type { Bytes, KeyRange } from '../contract/operation-and-query-types.ts';
 
-/** The range of keys [start, end), with keys as strings. A null `end` means that the range has no upper bound. */
+/**
+ * The range of keys [start, end), with keys as strings. A null `end` means that the range has no upper bound.
+ */
 export interface TextRange {
   readonly start: string;
   readonly end: string | null;
@@ -13,8 +15,8 @@ export interface TextRange {
 export const ALL_KEYS: TextRange = { start: '', end: null };
 
 /**
- * V8 hashes a longer string by its length alone. A `Map` or `Set` with many such keys would compare them all in each
- * operation.
+ * V8 hashes a longer string by its length alone. A `Map` or `Set` with many such keys would compare them all
+ * in each operation.
  */
 export const MAX_HASHED_LENGTH = 16_383;
 
@@ -29,8 +31,8 @@ export function keyToLatin1(key: Bytes): string {
 }
 
 /**
- * Converts a key string back to bytes. Allocates a separate array, because a slice of Buffer's shared pool would keep
- * the pool's whole buffer alive.
+ * Converts a key string back to bytes. Allocates a separate array, because a slice of Buffer's shared pool
+ * would keep the pool's whole buffer alive.
  */
 export function latin1ToBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);
@@ -61,8 +63,8 @@ export function inRange(text: string, { start, end }: TextRange): boolean {
 }
 
 /**
- * Whether every key in the range begins with `prefix`. Checks only the range's end, so the caller must already know
- * that the range's start begins with `prefix`.
+ * Whether every key in the range begins with `prefix`. Checks only the range's end, so the caller must
+ * already know that the range's start begins with `prefix`.
  */
 export function rangeEndsWithinPrefix({ end }: TextRange, prefix: string): boolean {
   const behind = prefixEnd(prefix);

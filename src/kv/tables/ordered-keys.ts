@@ -1,6 +1,6 @@
 /**
- * A sorted set of keys, stored as a list of sorted chunks. The set changes only when a key is created or deleted, so
- * overwriting a key's value costs nothing here.
+ * A sorted set of keys, stored as a list of sorted chunks. The set changes only when a key is created or
+ * deleted, so overwriting a key's value costs nothing here.
  *
  *   n keys, chunks of at most C = 512        cost                            n = 10^6     n = 10^8
  *   insert, remove   binary search           log2 n comparisons              20           27
@@ -10,8 +10,8 @@
  *   count            whole chunks at a time  log2 n + n/C                    2,000        200,000 (0.3 ms)
  *   removeRange      whole chunks at a time  log2 n + n/C
  *
- * Invariants: no chunk is empty or longer than C. All keys of a chunk sort before all keys of the next chunk. Two
- * adjacent chunks together have more than C/2 keys, so there are at most 4 n/C + 1 chunks.
+ * Invariants: no chunk is empty or longer than C. All keys of a chunk sort before all keys of the next chunk.
+ * Two adjacent chunks together have more than C/2 keys, so there are at most 4 n/C + 1 chunks.
  */
 import { invariant } from '../../base/assert.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
@@ -77,7 +77,9 @@ export class OrderedKeys {
     this.#mergeSmallChunksNear(number);
   }
 
-  /** Removes the keys of the range and returns them in order, chunk by chunk. A million keys take about 10 ms. */
+  /**
+   * Removes the keys of the range and returns them in order, chunk by chunk. A million keys take about 10 ms.
+   */
   removeRange(range: TextRange): readonly (readonly string[])[] {
     const count = this.count(range);
     if (count === 0) return [];
@@ -148,7 +150,10 @@ export class OrderedKeys {
     return keys;
   }
 
-  /** Returns cursors for the start and end of a range. If the range ends before it begins, both cursors are equal. */
+  /**
+   * Returns cursors for the start and end of a range. If the range ends before it begins, both cursors are
+   * equal.
+   */
   #cursorsForRange({ start, end }: TextRange): { readonly from: ChunkCursor; readonly to: ChunkCursor } {
     const from = this.#seek(start);
     if (end === null) return { from, to: { chunk: this.#chunks.length, at: 0 } };
@@ -163,7 +168,10 @@ export class OrderedKeys {
     return at < chunk.length || chunk.length === 0 ? { chunk: number, at } : { chunk: number + 1, at: 0 };
   }
 
-  /** Returns the index of the chunk that `key` belongs in: the last chunk whose first key is at most `key`, or 0. */
+  /**
+   * Returns the index of the chunk that `key` belongs in: the last chunk whose first key is at most `key`,
+   * or 0.
+   */
   #chunkFor(key: string): number {
     // The comparisons of a whole search take about as long as one loop over the key.
     this.#meter.charge(COST_US.keyByte * key.length);
@@ -187,8 +195,9 @@ export class OrderedKeys {
   }
 
   /**
-   * Merges adjacent chunks around chunk `number` if together they fill at most half a chunk. Call it after that chunk
-   * or the next one has shrunk. The loop runs from right to left, so that each pair is checked once.
+   * Merges adjacent chunks around chunk `number` if together they fill at most half a chunk. Call it after
+   * that chunk or the next one has shrunk. The loop runs from right to left, so that each pair is checked
+   * once.
    */
   #mergeSmallChunksNear(number: number): void {
     for (let left = number + 1; left >= Math.max(0, number - 1); left--) {

@@ -1,7 +1,7 @@
 /**
  * Enforces quotas in a table that all principals share, such as the table of leases. A principal may add
- * a row only while it owns fewer rows than are still free in the table. If several principals take all they can at the
- * same time, the table is divided like this:
+ * a row only while it owns fewer rows than are still free in the table. If several principals take all they
+ * can at the same time, the table is divided like this:
  *
  *   principals  each gets     left free
  *   1           1/2           1/2
@@ -11,8 +11,9 @@
  * So one principal cannot fill the table, and a principal that arrives later still gets half of the free rows
  * (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
  *
- * A principal with quota weight n may own up to n times the number of free rows, so it gets as much as n principals
- * together. Each request in the log carries its principal's weight, so that all nodes use the same weight.
+ * A principal with quota weight n may own up to n times the number of free rows, so it gets as much as n
+ * principals together. Each request in the log carries its principal's weight, so that all nodes use the same
+ * weight.
  */
 
 import type { QuotaFailure } from '../contract/operation-and-query-types.ts';
@@ -20,13 +21,18 @@ import type { Principal } from '../contract/principal.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import { hashPrincipal } from '../digest/state-hash.ts';
 
-/** The quota usage of one client identity in one table. Every row that the client owns refers to this object. */
+/**
+ * The quota usage of one client identity in one table. Every row that the client owns refers to this object.
+ */
 export interface QuotaUsage {
   readonly principal: Principal;
   /** Hash of the client's identity. It goes into the hash of every row that the client owns. */
   readonly hash: Hash128;
   rows: number;
-  /** Total size of the responses that this client's sessions store. Always 0 in the tables of leases and fences. */
+  /**
+   * Total size of the responses that this client's sessions store. Always 0 in the tables of leases and
+   * fences.
+   */
   bytes: number;
 }
 
@@ -49,8 +55,8 @@ export class PrincipalQuotas {
   }
 
   /**
-   * Returns a quota failure if the client may not add a row to the table; null if it may. The result is the same on
-   * every node, because it depends only on the table's content and the request.
+   * Returns a quota failure if the client may not add a row to the table; null if it may. The result is the
+   * same on every node, because it depends only on the table's content and the request.
    */
   checkQuota(
     code: QuotaFailure['code'],
@@ -61,7 +67,10 @@ export class PrincipalQuotas {
     return own < weight * free ? null : { code, principal, own, free, limit: this.maxRows };
   }
 
-  /** Counts a new row for the client. Does not check the quota, because restoring a snapshot must accept every row. */
+  /**
+   * Counts a new row for the client. Does not check the quota, because restoring a snapshot must accept every
+   * row.
+   */
   add(principal: Principal): QuotaUsage {
     let share = this.#shares.get(principal);
     if (share === undefined) {
@@ -81,7 +90,8 @@ export class PrincipalQuotas {
   }
 
   /**
-   * How full the table is, and which client owns the most rows. Reading it is O(n) in the number of client identities.
+   * How full the table is, and which client owns the most rows. Reading it is O(n) in the number of client
+   * identities.
    */
   get usage(): TableOccupancy {
     let largest: TableOccupancy['largest'] = null;

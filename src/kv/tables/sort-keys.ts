@@ -1,6 +1,7 @@
 /**
- * Sorts many keys in steps, by an MSD radix sort: it splits them by the first byte in which they differ, and then each
- * group in the same way. A comparison sort reads each of a million keys twenty times, and cannot pause.
+ * Sorts many keys in steps, by an MSD radix sort: it splits them by the first byte in which they differ, and
+ * then each group in the same way. A comparison sort reads each of a million keys twenty times, and cannot
+ * pause.
  */
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
@@ -15,7 +16,10 @@ interface KeyGroup {
   readonly sharedBytes: number;
 }
 
-/** Calls `emit` with each key in ascending order. The keys must be distinct. Empties `keys`, to free its memory. */
+/**
+ * Calls `emit` with each key in ascending order. The keys must be distinct. Empties `keys`, to free its
+ * memory.
+ */
 export function* sortKeys(keys: string[], meter: WorkMeter, emit: (key: string) => void): Generator<void> {
   const groups: KeyGroup[] = [{ keys, sharedBytes: 0 }];
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
@@ -52,7 +56,9 @@ function* split({ keys, sharedBytes }: KeyGroup, meter: WorkMeter): Generator<vo
   return Object.values(buckets).map((bucket) => ({ keys: bucket, sharedBytes: at + 1 }));
 }
 
-/** Returns the first position in [from, end) at which the keys differ or `other` ends; `end` if there is none. */
+/**
+ * Returns the first position in [from, end) at which the keys differ or `other` ends; `end` if there is none.
+ */
 function firstDifference(one: string, other: string, from: number, end: number): number {
   let at = from;
   while (at < end && at < other.length && one.charCodeAt(at) === other.charCodeAt(at)) at += 1;

@@ -1,7 +1,10 @@
 import type { Membership } from './membership.ts';
 import type { LogIndex, Term, TermId, TermRun } from './types.ts';
 
-/** An entry that holds a command. Only the state machine interprets `data` (wire/log/envelope.ts), never the core. */
+/**
+ * An entry that holds a command. Only the state machine interprets `data` (wire/log/envelope.ts), never the
+ * core.
+ */
 export interface CommandEntry {
   readonly kind: 'command';
   readonly index: LogIndex;
@@ -9,7 +12,10 @@ export interface CommandEntry {
   readonly data: Uint8Array;
 }
 
-/** The first entry of every term. Once it is committed, the new leader knows the true commit index (thesis §6.4). */
+/**
+ * The first entry of every term. Once it is committed, the new leader knows the true commit index
+ * (thesis §6.4).
+ */
 export interface NoopEntry {
   readonly kind: 'noop';
   readonly index: LogIndex;
@@ -18,8 +24,8 @@ export interface NoopEntry {
 }
 
 /**
- * An entry that changes the cluster's members. The new membership takes effect as soon as the entry is appended, before
- * it is committed (Raft §6).
+ * An entry that changes the cluster's members. The new membership takes effect as soon as the entry is
+ * appended, before it is committed (Raft §6).
  */
 export interface MembershipEntry {
   readonly kind: 'membership';

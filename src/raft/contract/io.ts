@@ -22,7 +22,8 @@ import type {
  *
  * The caller must handle the fields of each `RaftOutput` that `drain` returns:
  *
- * 1. Write `persist` to disk as one atomic, synced batch, after all earlier writes. Then pass a `persisted` input.
+ * 1. Write `persist` to disk as one atomic, synced batch, after all earlier writes. Then pass a `persisted`
+ *    input.
  * 2. Send `messages`. Any of them may be lost.
  * 3. Apply the entries in `apply` in order. Then pass an `applied` input.
  * 4. Read each range in `fetches` from storage, and pass the entries in a `fetched` input.
@@ -32,7 +33,8 @@ import type {
  * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input that gives
  *    the core nothing new to do.
  *
- * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤ last.
+ * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤
+ * last.
  */
 export type RaftInput =
   | { readonly type: 'wake' }
@@ -46,24 +48,34 @@ export type RaftInput =
   | { readonly type: 'persisted'; readonly through: WriteSeq }
   /** Reports that the state machine has applied every entry up to and including `through`. */
   | { readonly type: 'applied'; readonly through: LogIndex }
-  /** Reports that storage has durably removed every entry up to `base`. Only applied entries may be removed. */
+  /**
+   * Reports that storage has durably removed every entry up to `base`. Only applied entries may be removed.
+   */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** Asks the leader to append one command entry for each payload, in order. All payloads are appended, or none. */
+  /**
+   * Asks the leader to append one command entry for each payload, in order. All payloads are appended, or
+   * none.
+   */
   | {
       readonly type: 'propose';
       readonly ref: RequestRef;
       readonly payloads: readonly Uint8Array[];
-      /** Peers whose clients wait for these entries. The leader notifies these peers as soon as the entries commit. */
+      /**
+       * Peers whose clients wait for these entries. The leader notifies these peers as soon as the entries
+       * commit.
+       */
       readonly awaitedBy?: Iterable<MemberId>;
     }
   /**
-   * Asks for the index at which a linearizable read can be served (ReadIndex, thesis §6.4). One request may serve any
-   * number of client reads, provided that they all began before this input.
+   * Asks for the index at which a linearizable read can be served (ReadIndex, thesis §6.4). One request may
+   * serve any number of client reads, provided that they all began before this input.
    */
   | {
       readonly type: 'read';
       readonly ref: RequestRef;
-      /** The peer whose clients wait for this read. The leader tells that peer the commit index without delay. */
+      /**
+       * The peer whose clients wait for this read. The leader tells that peer the commit index without delay.
+       */
       readonly awaitedBy?: MemberId | null;
     }
   /**
@@ -78,19 +90,19 @@ export type RaftInput =
    */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /**
-   * Delivers the entries that storage read for a request in `RaftOutput.fetches`. `entries` starts at the requested
-   * index and has no gap. It is empty if storage has compacted the range.
+   * Delivers the entries that storage read for a request in `RaftOutput.fetches`. `entries` starts at the
+   * requested index and has no gap. It is empty if storage has compacted the range.
    */
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /**
-   * Reports that a connection to the peer opened or closed. The core may then start an election before its timeout.
-   * Raft's safety never depends on this input.
+   * Reports that a connection to the peer opened or closed. The core may then start an election before its
+   * timeout. Raft's safety never depends on this input.
    */
   | { readonly type: 'link'; readonly peer: MemberId; readonly up: boolean }
   /**
-   * Reports that data is still flowing to or from the peer on a slow connection, for example part of a large message.
-   * The core treats the peer as alive, because heartbeats are queued behind that data. Raft's safety never depends on
-   * this input.
+   * Reports that data is still flowing to or from the peer on a slow connection, for example part of a large
+   * message. The core treats the peer as alive, because heartbeats are queued behind that data. Raft's safety
+   * never depends on this input.
    */
   | { readonly type: 'arriving'; readonly peer: MemberId };
 
@@ -98,29 +110,34 @@ export type RaftInput =
 export const EMPTY_LIST: readonly never[] = [];
 
 export interface RaftOutput {
-  /** The next write to disk; null if there is none. The caller must execute writes in the order it receives them. */
+  /**
+   * The next write to disk; null if there is none. The caller must execute writes in the order it receives
+   * them.
+   */
   readonly persist: LogWrite | null;
   /** Messages for the caller to send to peers now. The caller may drop any of them. */
   readonly messages: readonly Message[];
-  /** Committed entries for the state machine, without gaps. One `Raft` instance returns each entry only once. */
+  /**
+   * Committed entries for the state machine, without gaps. One `Raft` instance returns each entry only once.
+   */
   readonly apply: readonly Entry[];
   /** Ranges of the log that the caller must read from storage, because they are no longer in memory. */
   readonly fetches: readonly LogFetch[];
   readonly results: readonly RaftResult[];
   /**
-   * The leader from which this node must fetch a snapshot; null if no snapshot is needed. Set when the leader has
-   * compacted entries that this node lacks, and again at each heartbeat. The caller must fetch the snapshot and then
-   * create a new Raft instance with `Raft.restore`.
+   * The leader from which this node must fetch a snapshot; null if no snapshot is needed. Set when the leader
+   * has compacted entries that this node lacks, and again at each heartbeat. The caller must fetch the
+   * snapshot and then create a new Raft instance with `Raft.restore`.
    */
   readonly snapshotFrom: MemberId | null;
   /**
-   * Peers that have lost entries which they had acknowledged to this leader, for example because their data directory
-   * was replaced with an older copy.
+   * Peers that have lost entries which they had acknowledged to this leader, for example because their data
+   * directory was replaced with an older copy.
    */
   readonly regressedPeers: readonly MemberId[];
   /**
-   * The current membership, if it changed or became committed since the last `drain`; otherwise null. A new membership
-   * is never reported later than the write (`persist`) that contains its log entry.
+   * The current membership, if it changed or became committed since the last `drain`; otherwise null. A new
+   * membership is never reported later than the write (`persist`) that contains its log entry.
    */
   readonly members: EffectiveMembership | null;
   /** Set when term, leader or role changed since the last drain. */
@@ -137,8 +154,8 @@ export interface LogWrite {
   readonly truncateFrom: LogIndex | null;
   readonly append: readonly Entry[];
   /**
-   * The current commit index. Storing it lets a restarted node apply committed entries without waiting for a leader.
-   * It is stored only along with other changes: a new commit index alone never causes a write.
+   * The current commit index. Storing it lets a restarted node apply committed entries without waiting for a
+   * leader. It is stored only along with other changes: a new commit index alone never causes a write.
    */
   readonly commitHint: LogIndex;
 }
@@ -149,25 +166,26 @@ export interface LogWrite {
 export interface LogFetch {
   readonly fetch: number;
   /**
-   * Why the core needs the entries, so that the caller can prioritize. Reads for `apply` and `election` are urgent,
-   * because this node or an election waits for them. A read for a `peer` may be slow, because a peer that needs entries
-   * from disk is far behind anyway.
+   * Why the core needs the entries, so that the caller can prioritize. Reads for `apply` and `election` are
+   * urgent, because this node or an election waits for them. A read for a `peer` may be slow, because a peer
+   * that needs entries from disk is far behind anyway.
    */
   readonly purpose: 'apply' | 'election' | 'peer';
   readonly from: LogIndex;
   /** The last index to read, inclusive. */
   readonly to: LogIndex;
   /**
-   * Soft size limit in bytes: storage stops after the entry that reaches the limit, so it returns at least one entry.
+   * Soft size limit in bytes: storage stops after the entry that reaches the limit, so it returns at least
+   * one entry.
    */
   readonly maxBytes: number;
 }
 
 export type RaftResult =
   /**
-   * The leader appended the proposed entries in `term`, starting at index `first`. They are not committed yet. To learn
-   * the outcome, the caller checks the entries that are later applied at those indexes: the same term means that the
-   * proposal was committed, and another term means that it was overwritten.
+   * The leader appended the proposed entries in `term`, starting at index `first`. They are not committed
+   * yet. To learn the outcome, the caller checks the entries that are later applied at those indexes: the
+   * same term means that the proposal was committed, and another term means that it was overwritten.
    */
   | {
       readonly type: 'proposed';
@@ -183,11 +201,13 @@ export type RaftResult =
       readonly leader: MemberId | null;
     }
   /**
-   * A quorum confirmed this node's leadership after the read began. The caller may serve the read once the state
-   * machine has applied `index`.
+   * A quorum confirmed this node's leadership after the read began. The caller may serve the read once the
+   * state machine has applied `index`.
    */
   | { readonly type: 'readable'; readonly ref: RequestRef; readonly index: LogIndex }
-  /** This node does not lead, or lost leadership before a quorum confirmed the read. The caller should retry. */
+  /**
+   * This node does not lead, or lost leadership before a quorum confirmed the read. The caller should retry.
+   */
   | { readonly type: 'unreadable'; readonly ref: RequestRef; readonly leader: MemberId | null }
   | { readonly type: 'transferred'; readonly ref: RequestRef; readonly ok: boolean };
 
@@ -202,8 +222,8 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface EffectiveMembership extends MembershipAt {
   /**
-   * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, which restores the
-   * previous membership. So the members that the entry removes are needed until it is committed.
+   * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, which
+   * restores the previous membership. So the members that the entry removes are needed until it is committed.
    */
   readonly isCommitted: boolean;
 }
@@ -213,13 +233,15 @@ export interface LeadershipStatus {
   readonly leader: MemberId | null;
   readonly role: Role;
   /**
-   * True if a leadership transfer began the current term and the new leader is not known yet. False for ordinary
-   * elections, including those that follow a failed transfer.
+   * True if a leadership transfer began the current term and the new leader is not known yet. False for
+   * ordinary elections, including those that follow a failed transfer.
    */
   readonly isTransfer: boolean;
 }
 
-/** The state that storage found on disk when it was opened. The core fetches the entries themselves on demand. */
+/**
+ * The state that storage found on disk when it was opened. The core fetches the entries themselves on demand.
+ */
 export interface DurableState {
   readonly hardState: HardState;
   /** The index and term of the last compacted entry; both are 0 if the log was never compacted. */
@@ -232,8 +254,9 @@ export interface DurableState {
    */
   readonly terms: readonly TermRun[];
   /**
-   * The memberships in the log, in index order. The first element is the membership that applied at `base`, the last
-   * compacted entry. If its index is 0, it is the membership with which the cluster was bootstrapped.
+   * The memberships in the log, in index order. The first element is the membership that applied at `base`,
+   * the last compacted entry. If its index is 0, it is the membership with which the cluster was
+   * bootstrapped.
    */
   readonly memberships: readonly MembershipAt[];
   /** A lower bound for the commit index; 0 if unknown. Never above `last.index`. */
@@ -247,13 +270,13 @@ export interface RaftOptions {
   readonly minElectionTimeoutMs: Millis;
   readonly maxElectionTimeoutMs: Millis;
   /**
-   * Maximum number of writes that the core has issued to storage and that are not durable yet. At the limit, further
-   * changes are collected into the next write (group commit).
+   * Maximum number of writes that the core has issued to storage and that are not durable yet. At the limit,
+   * further changes are collected into the next write (group commit).
    */
   readonly maxWritesInFlight: number;
   /**
-   * How long after a commit the leader may wait before it tells a peer about it, in milliseconds. Waiting lets the
-   * next regular append carry the index. After this time the leader sends an append without entries.
+   * How long after a commit the leader may wait before it tells a peer about it, in milliseconds. Waiting
+   * lets the next regular append carry the index. After this time the leader sends an append without entries.
    * @default 0
    */
   readonly commitDelayMs?: Millis;
@@ -268,18 +291,19 @@ export interface RaftOptions {
   /** The leader sends a peer no further entries while this many bytes are unacknowledged. */
   readonly windowBytes: number;
   /**
-   * Maximum total size of the entries in one append, in bytes. A single larger entry is sent in an append of its own.
+   * Maximum total size of the entries in one append, in bytes. A single larger entry is sent in an append of
+   * its own.
    */
   readonly maxAppendBytes: number;
   /**
-   * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are rejected. When
-   * nothing is uncommitted, a proposal of any size is accepted.
+   * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are
+   * rejected. When nothing is uncommitted, a proposal of any size is accepted.
    */
   readonly maxUncommittedBytes: number;
   /**
-   * Size of the in-memory cache of the newest entries, in bytes. Older entries are evicted once they are durable and
-   * applied, and read from disk when needed. A node that does not lead uses a quarter of this size, and a leader
-   * without peers caches no applied entries.
+   * Size of the in-memory cache of the newest entries, in bytes. Older entries are evicted once they are
+   * durable and applied, and read from disk when needed. A node that does not lead uses a quarter of this
+   * size, and a leader without peers caches no applied entries.
    */
   readonly maxTailBytes: number;
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */
@@ -303,13 +327,16 @@ export interface RaftOptions {
   readonly leaderRankOf?: (membership: Membership, id: MemberId) => number;
   /** Called during a step with the reason of each decision about elections and leadership. */
   readonly explain?: DecisionLogger | undefined;
-  /** Like `explain`, for the rare decisions that an operator must see: a degraded disk, and giving up leadership. */
+  /**
+   * Like `explain`, for the rare decisions that an operator must see: a degraded disk, and giving up
+   * leadership.
+   */
   readonly warn?: DecisionLogger | undefined;
 }
 
 /**
- * Callback that receives the reason for a decision of the Raft core, for logging. The callback must not affect the
- * core. Omit it if the reasons are not logged, so that the core does not build their text.
+ * Callback that receives the reason for a decision of the Raft core, for logging. The callback must not
+ * affect the core. Omit it if the reasons are not logged, so that the core does not build their text.
  */
 export type DecisionLogger = (facts: DecisionContext, text: string) => void;
 

@@ -2,9 +2,9 @@ import type { Millis } from '../../base/clock.ts';
 import type { LogIndex, MemberId } from './types.ts';
 
 /**
- * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs a
- * majority of `voters` and a majority of `outgoing`. At other times `outgoing` is empty. Learners receive the log and
- * count toward no quorum.
+ * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision
+ * needs a majority of `voters` and a majority of `outgoing`. At other times `outgoing` is empty. Learners
+ * receive the log and count toward no quorum.
  *
  * Invariants: `voters` is not empty; each list is sorted and free of duplicates; no learner is in `voters`.
  */
@@ -12,14 +12,20 @@ export interface Membership {
   readonly voters: readonly MemberId[];
   readonly outgoing: readonly MemberId[];
   readonly learners: readonly MemberId[];
-  /** The members' addresses, sorted by id; absent until the first membership change. Raft does not use this field. */
+  /**
+   * The members' addresses, sorted by id; absent until the first membership change. Raft does not use this
+   * field.
+   */
   readonly roster?: readonly MemberRecord[];
-  /** Names of nodes that are invited: they become members as soon as they ask to join. Sorted; absent if empty. */
+  /**
+   * Names of nodes that are invited: they become members as soon as they ask to join. Sorted; absent if
+   * empty.
+   */
   readonly invited?: readonly string[];
   /**
    * The cluster's feature level: the version of the formats and messages that its members may use
-   * (docs/internals/storage.md#feature-levels). Absent at the initial level. The level never decreases, and is only set if
-   * `roster` is set. Raft does not use this field.
+   * (docs/internals/storage.md#feature-levels). Absent at the initial level. The level never decreases, and
+   * is only set if `roster` is set. Raft does not use this field.
    */
   readonly level?: number;
   /**
@@ -52,7 +58,10 @@ export interface Registration {
   readonly isReplica: boolean;
 }
 
-/** How many voters each zone has, and where the leader should be. All other members are replicas: permanent learners. */
+/**
+ * How many voters each zone has, and where the leader should be. All other members are replicas: permanent
+ * learners.
+ */
 export interface Placement {
   /** The zones that have voters, sorted by zone. Never empty. */
   readonly voters: readonly ZoneCount[];
@@ -76,9 +85,9 @@ export interface MemberRecord {
 }
 
 /**
- * A membership and the log index at which it takes effect. Normally `index` is the index of the membership's log entry.
- * For the cluster's initial membership, `index` is 0. If the entry was compacted, `index` may be the last compacted
- * index instead.
+ * A membership and the log index at which it takes effect. Normally `index` is the index of the membership's
+ * log entry. For the cluster's initial membership, `index` is 0. If the entry was compacted, `index` may be
+ * the last compacted index instead.
  */
 export interface MembershipAt {
   readonly index: LogIndex;

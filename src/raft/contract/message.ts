@@ -3,8 +3,8 @@ import type { Entry } from './entry.ts';
 import type { ClusterTimeReading, LogIndex, LogPosition, MemberId, ReadSeq, Term } from './types.ts';
 
 /**
- * The Raft messages between nodes. Every message, including a rejection, carries a term, so that a peer in an older
- * term learns the current term. Any message may be lost, duplicated, delayed or reordered.
+ * The Raft messages between nodes. Every message, including a rejection, carries a term, so that a peer in an
+ * older term learns the current term. Any message may be lost, duplicated, delayed or reordered.
  */
 export type Message =
   | PreVote
@@ -25,28 +25,32 @@ interface MessageHeader {
 }
 
 /**
- * Asks whether the receiver would vote for the sender. `term` is the term that the sender would use in the election.
- * Neither node changes its term (thesis §9.6).
+ * Asks whether the receiver would vote for the sender. `term` is the term that the sender would use in the
+ * election. Neither node changes its term (thesis §9.6).
  */
 export interface PreVote extends MessageHeader {
   readonly type: 'preVote';
   readonly lastLog: LogPosition;
 }
 
-/** Responds to a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's own term. */
+/**
+ * Responds to a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's
+ * own term.
+ */
 export interface PreVoteResponse extends MessageHeader {
   readonly type: 'preVoteResponse';
   readonly granted: boolean;
   /**
-   * The voter's last log position, if the voter rejected only because its log is newer than the pre-candidate's log.
-   * Otherwise null.
+   * The voter's last log position, if the voter rejected only because its log is newer than the
+   * pre-candidate's log. Otherwise null.
    */
   readonly ahead: LogPosition | null;
 }
 
 /**
- * Asks for a vote. `lastLog` is the paper's `lastLogIndex` and `lastLogTerm`. Voters ignore this request while they hear
- * from a leader, unless `reason` is `transfer`: then the leader itself asked for the election (thesis §4.2.3).
+ * Asks for a vote. `lastLog` is the paper's `lastLogIndex` and `lastLogTerm`. Voters ignore this request
+ * while they hear from a leader, unless `reason` is `transfer`: then the leader itself asked for the election
+ * (thesis §4.2.3).
  */
 export interface RequestVote extends MessageHeader {
   readonly type: 'vote';
@@ -65,8 +69,9 @@ export interface VoteResponse extends MessageHeader {
 }
 
 /**
- * Replicates the entries that follow `prevLog`, the paper's `prevLogIndex` and `prevLogTerm`, and serves as the heartbeat.
- * `readSeq` is the leader's newest read barrier: a number that followers echo to confirm its leadership (ReadIndex).
+ * Replicates the entries that follow `prevLog`, the paper's `prevLogIndex` and `prevLogTerm`, and serves as
+ * the heartbeat. `readSeq` is the leader's newest read barrier: a number that followers echo to confirm its
+ * leadership (ReadIndex).
  */
 export interface AppendEntries extends MessageHeader {
   readonly type: 'append';
@@ -75,13 +80,16 @@ export interface AppendEntries extends MessageHeader {
   readonly leaderCommit: LogIndex;
   readonly readSeq: ReadSeq;
   /**
-   * The leader's clock when it sent this append. The response echoes the value; it is never compared with another
-   * clock.
+   * The leader's clock when it sent this append. The response echoes the value; it is never compared with
+   * another clock.
    */
   readonly sentAt: Millis;
   /** The leader's cluster time. The next leader continues counting from it (state/cluster-time.ts). */
   readonly clusterTimeMs: Millis;
-  /** How long a quorum needs to store an entry. The follower compares its own disk with it (elections/health.ts). */
+  /**
+   * How long a quorum needs to store an entry. The follower compares its own disk with it
+   * (elections/health.ts).
+   */
   readonly quorumWriteLatencyMs: Millis;
 }
 
@@ -102,17 +110,18 @@ export interface AppendResponse extends MessageHeader {
   readonly result: AppendAccepted | AppendRejected;
   readonly health: NodeHealth;
   /**
-   * `readSeq` and `sentAt` are copied from the newest append that this response acknowledges. Echoing `readSeq` confirms the
-   * leader for all ReadIndex reads with that sequence number or a lower one.
+   * `readSeq` and `sentAt` are copied from the newest append that this response acknowledges. Echoing
+   * `readSeq` confirms the leader for all ReadIndex reads with that sequence number or a lower one.
    */
   readonly readSeq: ReadSeq;
   readonly sentAt: Millis;
 }
 
 /**
- * Tells a follower that it needs a snapshot. The leader sends this message instead of an append when it has compacted
- * the entries that the follower needs. `base` is the leader's last compacted entry, which is always committed. The
- * follower responds with an `AppendResponse`. The snapshot data is transferred separately, outside the Raft core.
+ * Tells a follower that it needs a snapshot. The leader sends this message instead of an append when it has
+ * compacted the entries that the follower needs. `base` is the leader's last compacted entry, which is always
+ * committed. The follower responds with an `AppendResponse`. The snapshot data is transferred separately,
+ * outside the Raft core.
  */
 export interface InstallSnapshot extends MessageHeader {
   readonly type: 'installSnapshot';
@@ -128,8 +137,9 @@ export interface AppendAccepted {
 }
 
 /**
- * The append failed, because the follower's log does not contain the append's `prevLog` entry. `hint` tells the leader
- * where to retry: it is the follower's last entry with index ≤ `prevLog.index` and term ≤ `prevLog.term`.
+ * The append failed, because the follower's log does not contain the append's `prevLog` entry. `hint` tells
+ * the leader where to retry: it is the follower's last entry with index ≤ `prevLog.index` and term ≤
+ * `prevLog.term`.
  */
 export interface AppendRejected {
   readonly accepted: false;
@@ -138,8 +148,8 @@ export interface AppendRejected {
 }
 
 /**
- * Tells the target of a leadership transfer to start an election without a pre-vote (thesis §3.10). The target ignores
- * the message if its own log does not end at `lastLog`.
+ * Tells the target of a leadership transfer to start an election without a pre-vote (thesis §3.10). The
+ * target ignores the message if its own log does not end at `lastLog`.
  */
 export interface TimeoutNow extends MessageHeader {
   readonly type: 'timeoutNow';
@@ -147,8 +157,8 @@ export interface TimeoutNow extends MessageHeader {
 }
 
 /**
- * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that rejected the pre-vote only
- * because the pre-candidate's log is too old (catch-up.ts).
+ * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that rejected the
+ * pre-vote only because the pre-candidate's log is too old (catch-up.ts).
  */
 export interface PullRequest extends MessageHeader {
   readonly type: 'pull';
@@ -156,10 +166,11 @@ export interface PullRequest extends MessageHeader {
 }
 
 /**
- * Responds to a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prevLog`,
- * as in an append. The sender chooses `prevLog` as the last position at which the two logs may match, at or before the
- * requested position `after`. If the sender has compacted the requested entries, `prevLog` has index 0 and term 0, and
- * `entries` is empty. Unlike an append, this response never commits anything.
+ * Responds to a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the
+ * position `prevLog`, as in an append. The sender chooses `prevLog` as the last position at which the two
+ * logs may match, at or before the requested position `after`. If the sender has compacted the requested
+ * entries, `prevLog` has index 0 and term 0, and `entries` is empty. Unlike an append, this response never
+ * commits anything.
  */
 export interface PullResponse extends MessageHeader {
   readonly type: 'pullResponse';

@@ -1,16 +1,16 @@
 /**
  * The basic types of the Raft core: ids, log positions and times.
  *
- * All values are plain numbers or strings, so that they can be sent and stored unchanged. Indexes, terms and sequence
- * numbers must be safe integers (below 2^53).
+ * All values are plain numbers or strings, so that they can be sent and stored unchanged. Indexes, terms and
+ * sequence numbers must be safe integers (below 2^53).
  */
 import type { Millis } from '../../base/clock.ts';
 
 declare const memberIdBrand: unique symbol;
 
 /**
- * Identifies a cluster member by its node name plus the random id of its data directory (its "incarnation"). The Raft
- * core treats the id as an opaque string.
+ * Identifies a cluster member by its node name plus the random id of its data directory (its "incarnation").
+ * The Raft core treats the id as an opaque string.
  */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
@@ -20,17 +20,21 @@ export type Term = number;
 /** The index of a log entry, starting at 1. Index 0 stands for the position before the first entry. */
 export type LogIndex = number;
 
-/** Sequence number of a write to storage, starting at 1. Acknowledging a write acknowledges all earlier writes. */
+/**
+ * Sequence number of a write to storage, starting at 1. Acknowledging a write acknowledges all earlier
+ * writes.
+ */
 export type WriteSeq = number;
 
 /**
- * Sequence number of a read barrier: one round in which the leader has a quorum confirm its leadership for ReadIndex
- * reads. The first barrier of each term is 1.
+ * Sequence number of a read barrier: one round in which the leader has a quorum confirm its leadership for
+ * ReadIndex reads. The first barrier of each term is 1.
  */
 export type ReadSeq = number;
 
 /**
- * A request id that the caller chooses. The Raft core returns it unchanged with the result, in `RaftOutput.results`.
+ * A request id that the caller chooses. The Raft core returns it unchanged with the result, in
+ * `RaftOutput.results`.
  */
 export type RequestRef = number;
 
@@ -41,8 +45,8 @@ export interface LogPosition {
 }
 
 /**
- * The state that must survive a crash besides the log. Term and vote are always written as one record: a crash between
- * two separate writes could let this node vote twice in one term.
+ * The state that must survive a crash besides the log. Term and vote are always written as one record: a
+ * crash between two separate writes could let this node vote twice in one term.
  */
 export interface HardState {
   readonly term: Term;
@@ -58,7 +62,10 @@ export interface HardState {
  */
 export type TermId = number;
 
-/** A run of consecutive log entries with the same term. It starts at index `from` and ends before the next run. */
+/**
+ * A run of consecutive log entries with the same term. It starts at index `from` and ends before the next
+ * run.
+ */
 export interface TermRun {
   readonly from: LogIndex;
   readonly term: Term;

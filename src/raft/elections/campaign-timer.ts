@@ -11,9 +11,9 @@
  *   startup         has just started, and is connected to a quorum      2 to 3 H, plus H per lower voter id
  *   disconnected    loses its connection to the leader                  up to H; 2 to 3 H if it still hears the leader
  *
- * The last two are early campaigns. An early campaign is never later than the timeout that it replaces, and that
- * timeout applies again if the campaign is canceled. A pause of the process postpones a timeout, but not an early
- * campaign.
+ * The last two are early campaigns. An early campaign is never later than the timeout that it replaces, and
+ * that timeout applies again if the campaign is canceled. A pause of the process postpones a timeout, but not
+ * an early campaign.
  */
 import type { Millis } from '../../base/clock.ts';
 import type { MemberId } from '../contract/types.ts';
@@ -22,13 +22,17 @@ import type { Campaign, EarlyCampaign, ElectionTimeout, RaftState } from '../sta
 import { hasCaughtUp } from './health.ts';
 
 /**
- * Delay before an early campaign, in heartbeat intervals. It applies when a follower still hears from the leader
- * although its own connection to the leader is closed. Heartbeats can keep arriving on a second connection, which the
- * leader opened. The value is above 1, so that the next heartbeat arrives in time to postpone the campaign.
+ * Delay before an early campaign, in heartbeat intervals. It applies when a follower still hears from the
+ * leader although its own connection to the leader is closed. Heartbeats can keep arriving on a second
+ * connection, which the leader opened. The value is above 1, so that the next heartbeat arrives in time to
+ * postpone the campaign.
  */
 export const EARLY_CAMPAIGN_HEARTBEATS = 2;
 
-/** Starts the election timer of a node that has just started. The only voter of a cluster does not wait for it. */
+/**
+ * Starts the election timer of a node that has just started. The only voter of a cluster does not wait for
+ * it.
+ */
 export function startElectionTimer(core: RaftState, now: Millis): void {
   const timeoutMs = randomElectionTimeoutMs(core, now);
   const voters = votersOf(core.log.membership);
@@ -57,7 +61,9 @@ export function restartElectionTimer(core: RaftState, now: Millis, extraMs: Mill
   core.campaign = { reason: 'timeout', at: now + randomElectionTimeoutMs(core, now) + extraMs };
 }
 
-/** Restarts the election timer as if one more election timeout had passed, so that another node can win first. */
+/**
+ * Restarts the election timer as if one more election timeout had passed, so that another node can win first.
+ */
 export function deferCampaignToOtherNode(core: RaftState, now: Millis): void {
   const from = now + core.options.maxElectionTimeoutMs;
   core.campaign = { reason: 'yielded', at: from + randomElectionTimeoutMs(core, from) };
@@ -70,8 +76,8 @@ export function postponeElectionTimeout(core: RaftState, until: Millis): void {
 }
 
 /**
- * Schedules a campaign ahead of the election timeout, after `heartbeats` heartbeat intervals. A random delay of up to
- * one more interval keeps two followers from starting at the same time.
+ * Schedules a campaign ahead of the election timeout, after `heartbeats` heartbeat intervals. A random delay
+ * of up to one more interval keeps two followers from starting at the same time.
  */
 export function scheduleEarlyCampaign(
   core: RaftState,
@@ -85,7 +91,9 @@ export function scheduleEarlyCampaign(
   core.campaign = { reason, at, timeout };
 }
 
-/** Postpones an early campaign, if one is scheduled, so that it does not disturb the campaign of another node. */
+/**
+ * Postpones an early campaign, if one is scheduled, so that it does not disturb the campaign of another node.
+ */
 export function postponeEarlyCampaign(core: RaftState, now: Millis): void {
   if ('timeout' in core.campaign) {
     scheduleEarlyCampaign(core, core.campaign.reason, EARLY_CAMPAIGN_HEARTBEATS, now);
@@ -97,9 +105,9 @@ export function cancelEarlyCampaign(core: RaftState): void {
 }
 
 /**
- * Records a peer that connected after startup, and schedules an early campaign once a quorum is connected. The voters'
- * campaigns are one heartbeat interval apart, so that they do not split the votes. Does nothing once this node has
- * heard from a leader, voted or campaigned.
+ * Records a peer that connected after startup, and schedules an early campaign once a quorum is connected.
+ * The voters' campaigns are one heartbeat interval apart, so that they do not split the votes. Does nothing
+ * once this node has heard from a leader, voted or campaigned.
  */
 export function onPeerConnectedAtStartup(core: RaftState, peer: MemberId, now: Millis): void {
   const timeout = electionTimeoutOf(core.campaign);
@@ -139,8 +147,8 @@ function electionTimeoutOf(campaign: Campaign): ElectionTimeout {
  *   a leader is known      [min, max), times up to 3 after frequent gaps between heartbeats (heartbeat-gaps.ts)
  *   no leader is known     [min + 2 P, max + 4 P), where P is the extra time per sync of a slow disk (disk-latency.ts)
  *
- * The minimum grows by 2 P, because a voter may have to finish another write before it can write its vote. The timeout
- * does not end within the grace period after a pause (process-pause.ts).
+ * The minimum grows by 2 P, because a voter may have to finish another write before it can write its vote.
+ * The timeout does not end within the grace period after a pause (process-pause.ts).
  */
 function randomElectionTimeoutMs(core: RaftState, now: Millis): Millis {
   const [minMs, maxMs] =

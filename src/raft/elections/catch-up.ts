@@ -12,44 +12,48 @@ import { becomeFollower, becomePreCandidate } from './role-transitions.ts';
 
 /**
  * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;
- * Omni-Paxos, NSDI 2023). This is needed when a partial partition leaves node A as the only node that reaches a quorum,
- * and A's log is outdated. Plain Raft then elects no leader: the voters reject A, and the other nodes reach only A. In
- * the example, entries are written as index@term:
+ * Omni-Paxos, NSDI 2023). This is needed when a partial partition leaves node A as the only node that reaches
+ * a quorum, and A's log is outdated. Plain Raft then elects no leader: the voters reject A, and the other
+ * nodes reach only A. In the example, entries are written as index@term:
  *
  *   A  1@1 2@1 3@2              B rejects A's pre-vote; A asks B for the entries after 3@2
  *   B  1@1 2@1 3@1 4@1 5@3      the logs match only up to 2@1, so A asks again and B sends 3@1 4@1 5@3
  *   A  1@1 2@1 3@1 4@1 5@3      A replaces its conflicting entry in one step, and starts a new term
  *
- * A resolves conflicts as it does for an append. A stores the fetched entries only once they make its log newer.
+ * A resolves conflicts as it does for an append. A stores the fetched entries only once they make its log
+ * newer.
  *
- * Why this is safe: A does not treat B as a leader, so A acknowledges none of the fetched entries and commits nothing.
- * A also keeps all of its earlier promises:
+ * Why this is safe: A does not treat B as a leader, so A acknowledges none of the fetched entries and commits
+ * nothing. A also keeps all of its earlier promises:
  *
- * 1. Log Matching holds. The entries keep their index and term, and follow an entry that both logs contain. So A's log
- *    equals B's log up to the last fetched entry. No fetched entry has a term above A's current term. If A fetched an
- *    entry of the current term, A rejects all candidates in that term: a candidate has no entry of its own term yet,
- *    so its log is older than A's.
- * 2. No committed entry is removed. Suppose that the leader of term t commits an entry e of term t, and thereby all
- *    earlier entries, with A's acknowledgement. Then A has e, and A's last term is at least t. The last fetched entry p
- *    is newer than A's last entry. There are two cases:
- *    - p has term t. Then A's last entry has term t too. Both logs are prefixes of the log of t's leader, and B's log
- *      is longer. Nothing is removed.
- *    - p has a later term u. Then u's leader had e when it was elected, by induction over terms (Raft §5.4.3). That
- *      proof needs voters to keep e until they vote, which this argument shows for voters that fetched entries. B's log
- *      equals the log of u's leader up to p, so B's log contains e, and no fetched entry conflicts with e.
+ * 1. Log Matching holds. The entries keep their index and term, and follow an entry that both logs contain.
+ *    So A's log equals B's log up to the last fetched entry. No fetched entry has a term above A's current
+ *    term. If A fetched an entry of the current term, A rejects all candidates in that term: a candidate has
+ *    no entry of its own term yet, so its log is older than A's.
+ * 2. No committed entry is removed. Suppose that the leader of term t commits an entry e of term t, and
+ *    thereby all earlier entries, with A's acknowledgement. Then A has e, and A's last term is at least t.
+ *    The last fetched entry p is newer than A's last entry. There are two cases:
+ *    - p has term t. Then A's last entry has term t too. Both logs are prefixes of the log of t's leader, and
+ *      B's log is longer. Nothing is removed.
+ *    - p has a later term u. Then u's leader had e when it was elected, by induction over terms
+ *      (Raft §5.4.3). That proof needs voters to keep e until they vote, which this argument shows for voters
+ *      that fetched entries. B's log equals the log of u's leader up to p, so B's log contains e, and no
+ *      fetched entry conflicts with e.
  *    The argument also holds if the leader commits e only after the fetch, by counting A's earlier acknowledgement.
- * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet, because they
- *    precede the leader's no-op. That leader would still count A's acknowledgement. So whenever A removes entries, it
- *    starts a new term in the same write. A's next response to that leader makes the leader step down.
- * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. `storePulledEntries`
- *    asserts this.
+ * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet,
+ *    because they precede the leader's no-op. That leader would still count A's acknowledgement. So whenever
+ *    A removes entries, it starts a new term in the same write. A's next response to that leader makes the
+ *    leader step down.
+ * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid.
+ *    `storePulledEntries` asserts this.
  *
- * A starts fetching no earlier than its second pre-vote round without a leader (`MIN_LEADERLESS_ROUNDS`), and only if a
- * newer log would win it a quorum. A has one pull request in flight at a time, and starts over in the next round if a
- * request is lost. A response is at most as large as an append.
+ * A starts fetching no earlier than its second pre-vote round without a leader (`MIN_LEADERLESS_ROUNDS`), and
+ * only if a newer log would win it a quorum. A has one pull request in flight at a time, and starts over in
+ * the next round if a request is lost. A response is at most as large as an append.
  *
- * If a voter has compacted the entries that A lacks, A asks the next voter. If all voters have compacted them, A gives
- * up, because only leaders offer snapshots. The cluster then has no leader until another connection recovers.
+ * If a voter has compacted the entries that A lacks, A asks the next voter. If all voters have compacted
+ * them, A gives up, because only leaders offer snapshots. The cluster then has no leader until another
+ * connection recovers.
  */
 const MIN_LEADERLESS_ROUNDS = 2;
 
@@ -101,8 +105,8 @@ export function onPullResponse(core: RaftState, message: PullResponse, now: Mill
   const isCompacted = entries.length === 0 && prevLog.index === 0;
   if (isCompacted) return pullFromAnotherVoter(core, message.from);
   if (!isSamePosition(prevLog, catchUp.after) && core.log.termAt(prevLog.index) !== prevLog.term) {
-    // This node's log differs from the voter's log at `prevLog`. Ask again from the last earlier position at which the
-    // logs can match.
+    // This node's log differs from the voter's log at `prevLog`. Ask again from the last earlier position at
+    // which the logs can match.
     const after = core.log.lastWithTermAtMost(prevLog.index, prevLog.term);
     if (after === null) return abortCatchUp(core);
     return sendPull(core, { ...catchUp, after, pulled: [] });
@@ -118,9 +122,9 @@ export function onPullResponse(core: RaftState, message: PullResponse, now: Mill
 }
 
 /**
- * Buffers the entries fetched from a voter so far, and requests more. The entries cannot be stored yet, because they
- * would not make this node's log more up to date. Gives up if the buffer exceeds `maxUncommittedBytes`, which is the
- * limit for a leader's uncommitted entries.
+ * Buffers the entries fetched from a voter so far, and requests more. The entries cannot be stored yet,
+ * because they would not make this node's log more up to date. Gives up if the buffer exceeds
+ * `maxUncommittedBytes`, which is the limit for a leader's uncommitted entries.
  */
 function bufferAndPullMore(core: RaftState, catchUp: CatchUpState): void {
   let bytes = 0;
@@ -164,7 +168,10 @@ function sendPull(core: RaftState, catchUp: CatchUpState): void {
   });
 }
 
-/** Asks another voter for the missing entries. `previous` is the previous voter, which has compacted those entries. */
+/**
+ * Asks another voter for the missing entries. `previous` is the previous voter, which has compacted those
+ * entries.
+ */
 function pullFromAnotherVoter(core: RaftState, previous: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.ahead.set(previous, null);

@@ -22,13 +22,15 @@ import {
 } from './role-transitions.ts';
 
 /**
- * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts. Messages arrive
- * late when they are queued behind a large value on a slow link. After this time the follower may vote for another
- * node.
+ * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts.
+ * Messages arrive late when they are queued behind a large value on a slow link. After this time the follower
+ * may vote for another node.
  */
 const LATE_ELECTION_TIMEOUTS = 3;
 
-/** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
+/**
+ * Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads.
+ */
 export function onElectionTimer(core: RaftState, now: Millis): void {
   if (now < campaignDueAt(core, now)) return;
   const reason = rescheduleDueCampaign(core, now);
@@ -71,8 +73,8 @@ function describeCampaignReason(core: RaftState, reason: Campaign['reason'], now
 /**
  * Returns why this node may not start an election, or null if it may. There are two requirements:
  *
- * - The node must be a voter in the newest membership or in the committed membership. A node whose removal is not
- *   committed yet still qualifies, because it may be the only node with an up-to-date log.
+ * - The node must be a voter in the newest membership or in the committed membership. A node whose removal is
+ *   not committed yet still qualifies, because it may be the only node with an up-to-date log.
  * - The node's disk must not be stuck. A candidate that cannot store its vote can never win.
  */
 function reasonNotToCampaign(core: RaftState, now: Millis): string | null {
@@ -87,11 +89,13 @@ function mayBeVoter({ log, commitIndex, id }: RaftState): boolean {
 }
 
 /**
- * Returns a reason to postpone an election while this node's latest vote is still being written to disk; otherwise
- * null. The vote may be for this node or for another candidate. The election timer restarts once the vote is durable.
+ * Returns a reason to postpone an election while this node's latest vote is still being written to disk;
+ * otherwise null. The vote may be for this node or for another candidate. The election timer restarts once
+ * the vote is durable.
  *
- * Meanwhile this node also rejects pre-votes. A new term would discard the vote and need another write, so a quorum that
- * depends on a slow disk would never finish an election. Quorums without this node are not affected.
+ * Meanwhile this node also rejects pre-votes. A new term would discard the vote and need another write, so a
+ * quorum that depends on a slow disk would never finish an election. Quorums without this node are not
+ * affected.
  */
 function reasonToAwaitVoteWrite(core: RaftState): string | null {
   const isUnderWay = core.leader === null && core.votedFor !== null && !isVoteDurable(core, core.votedFor);
@@ -108,9 +112,9 @@ export function hasVoteRoundFailed({ currentTerm, leaderContactTerm, log }: Raft
 }
 
 /**
- * Returns why this node must not help `candidate` replace the current leader, or null if it may help. A leader
- * always rejects. A follower rejects if it has heard from its leader within the minimum election timeout (thesis
- * §4.2.3), except in three cases:
+ * Returns why this node must not help `candidate` replace the current leader, or null if it may help. A
+ * leader always rejects. A follower rejects if it has heard from its leader within the minimum election
+ * timeout (thesis §4.2.3), except in three cases:
  *
  * - `candidate` is the leader itself, which therefore no longer leads.
  * - The connection to the leader is closed, so the leader is probably down.
@@ -130,8 +134,9 @@ export function voteRejectionReason(core: RaftState, candidate: MemberId, now: M
 }
 
 /**
- * Responds to a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
- * any early election that it has scheduled, and may abandon its own pre-vote round (see `shouldAbandonPreVoteFor`).
+ * Responds to a pre-vote request, without changing this node's term or vote. If this node grants the request,
+ * it postpones any early election that it has scheduled, and may abandon its own pre-vote round (see
+ * `shouldAbandonPreVoteFor`).
  */
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
@@ -155,23 +160,23 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     granted,
     ahead: isRejectedOnlyForLog ? core.log.last : null,
   });
-  // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
-  // instead of in the next round, because the sender may have missed this round's first request.
+  // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the
+  // sender now instead of in the next round, because the sender may have missed this round's first request.
   if (isRejectedOnlyForLog && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
   if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: peer has priority');
   becomeFollower(core, core.currentTerm, null, now);
   core.yieldedInTerm = core.currentTerm;
-  // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
-  // votes, which together may take longer than a normal timeout.
+  // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another
+  // for the votes, which together may take longer than a normal timeout.
   deferCampaignToOtherNode(core, now);
 }
 
 /**
- * Whether this node abandons its own pre-vote round in favor of `candidate`. If two nodes start pre-votes within one
- * round trip, both can win them and then split the real vote, term after term. So the node with the higher id yields.
- * It yields only once per term, because a `candidate` that cannot reach a quorum would otherwise block elections
- * forever.
+ * Whether this node abandons its own pre-vote round in favor of `candidate`. If two nodes start pre-votes
+ * within one round trip, both can win them and then split the real vote, term after term. So the node with
+ * the higher id yields. It yields only once per term, because a `candidate` that cannot reach a quorum would
+ * otherwise block elections forever.
  */
 function shouldAbandonPreVoteFor(
   { role, currentTerm, yieldedInTerm, id }: RaftState,
@@ -184,8 +189,8 @@ function shouldAbandonPreVoteFor(
 
 export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
-  // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
-  // term.
+  // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for
+  // another term.
   if (message.granted !== (message.term === core.currentTerm + 1)) return;
   // The voter rejected an older log than this node has by now, so the rejection no longer applies.
   if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return;
@@ -195,7 +200,9 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
   advanceOnPreVoteTally(core, now);
 }
 
-/** Returns a reason to reject a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
+/**
+ * Returns a reason to reject a candidate whose log is older than this node's, otherwise null (Raft §5.4.1).
+ */
 function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): string | null {
   if (log.isCandidateUpToDate(theirs)) return null;
   const { index, term } = log.last;
@@ -212,7 +219,8 @@ export function onVote(core: RaftState, message: RequestVote, now: Millis): void
   const { term, from: peer } = message;
   invariant(term === core.currentTerm, 'only a vote request of the current term may be handled');
   if (message.reason === 'transfer') core.transferTerm = term;
-  // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
+  // Compare the logs for a repeated request too: this node's log may have grown since it first granted the
+  // vote.
   const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.lastLog);
   core.options.explain?.(
     { about: 'election', term, peer },
@@ -245,8 +253,8 @@ function rejectVote(core: RaftState, to: MemberId): void {
 }
 
 /**
- * Counts a vote of the current term, even if it arrives after the election timeout. A vote is valid for its whole term
- * (Raft §5.2), so an election succeeds however long the voters need to sync.
+ * Counts a vote of the current term, even if it arrives after the election timeout. A vote is valid for its
+ * whole term (Raft §5.2), so an election succeeds however long the voters need to sync.
  */
 export function onVoteResponse(core: RaftState, message: VoteResponse, now: Millis): void {
   const candidacy = core.role.kind === 'candidate' ? core.role : core.overdueCandidacy;
@@ -269,8 +277,9 @@ function logVoteResponse(
 }
 
 /**
- * Starts an election without a pre-vote, because the leader chose this node to take over (thesis §3.10). Ignores
- * the message if it is not from the current leader, or if this node's log does not end at `message.lastLog`.
+ * Starts an election without a pre-vote, because the leader chose this node to take over (thesis §3.10).
+ * Ignores the message if it is not from the current leader, or if this node's log does not end at
+ * `message.lastLog`.
  */
 export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis): void {
   const { index, term } = message.lastLog;
@@ -287,9 +296,9 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
 }
 
 /**
- * Continues an election once this node's vote is durable. Called after each completed write. A candidate counts its own
- * vote and restarts its election timer. A follower that voted for another node also restarts its timer, so that the
- * winner has time to send its first heartbeat.
+ * Continues an election once this node's vote is durable. Called after each completed write. A candidate
+ * counts its own vote and restarts its election timer. A follower that voted for another node also restarts
+ * its timer, so that the winner has time to send its first heartbeat.
  */
 export function onVoteDurable(core: RaftState, now: Millis): void {
   const { role } = core;
@@ -343,8 +352,8 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
 }
 
 /**
- * Adds pending election messages to the outbox. Pre-vote requests are added immediately. Vote requests and granted votes
- * are added only after this node's vote is durable.
+ * Adds pending election messages to the outbox. Pre-vote requests are added immediately. Vote requests and
+ * granted votes are added only after this node's vote is durable.
  */
 export function sendElectionMessages(core: RaftState): void {
   switch (core.role.kind) {
@@ -353,8 +362,8 @@ export function sendElectionMessages(core: RaftState): void {
       core.role.hasSentRequests = true;
       return;
     case 'candidate':
-      // Request votes only once this node's own vote is durable. Otherwise a crash could make the node forget its vote,
-      // and it could lead this term twice.
+      // Request votes only once this node's own vote is durable. Otherwise a crash could make the node forget
+      // its vote, and it could lead this term twice.
       if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;
       core.role.hasSentRequests = true;
       return requestVotes(core, core.role);

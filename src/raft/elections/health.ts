@@ -40,8 +40,8 @@ export function refreshQuorumLatency(core: RaftState, leader: Leader, now: Milli
 }
 
 /**
- * Returns how long the fastest quorum needs to receive and store an entry. No other leader could commit much sooner.
- * An unresponsive voter is assumed to need `unresponsiveMs`, or by default as long as the leader.
+ * Returns how long the fastest quorum needs to receive and store an entry. No other leader could commit much
+ * sooner. An unresponsive voter is assumed to need `unresponsiveMs`, or by default as long as the leader.
  *
  *   leader   followers    result
  *   200      5, 8         8         the followers can commit without the leader's disk

@@ -5,9 +5,9 @@ import { EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer, scheduleEarlyCampaign 
 import { becomeFollower } from './role-transitions.ts';
 
 /**
- * Records a message from this term's leader: restarts the election timer, and turns a candidate into a follower (Raft
- * §5.2). Returns the follower state, or null if another node is known to lead this term, which means that the sender is
- * faulty.
+ * Records a message from this term's leader: restarts the election timer, and turns a candidate into a
+ * follower (Raft §5.2). Returns the follower state, or null if another node is known to lead this term, which
+ * means that the sender is faulty.
  */
 export function recordLeaderContact(core: RaftState, leader: MemberId, now: Millis): Follower | null {
   if (core.leader !== null && core.leader !== leader) {
@@ -27,8 +27,8 @@ export function recordLeaderContact(core: RaftState, leader: MemberId, now: Mill
   core.overdueCandidacy = null;
   core.leaderlessRounds = 0;
   restartElectionTimer(core, now);
-  // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
-  // the normal election timeout applies.
+  // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats.
+  // Otherwise the normal election timeout applies.
   if (core.linksDown.has(leader)) scheduleEarlyCampaign(core, 'disconnected', EARLY_CAMPAIGN_HEARTBEATS, now);
   return follower;
 }

@@ -9,12 +9,15 @@ import { isReadyToLead, isResponsive, ownHealth } from './health.ts';
 import { becomeFollower } from './role-transitions.ts';
 import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
 
-/** Limits how often a leader with a degraded disk tries to transfer leadership, because each attempt pauses writes. */
+/**
+ * Limits how often a leader with a degraded disk tries to transfer leadership, because each attempt pauses
+ * writes.
+ */
 const DEGRADED_TRANSFER_INTERVAL_MS = 10_000;
 
 /**
- * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are rejected
- * meanwhile.
+ * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are
+ * rejected meanwhile.
  */
 export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberId | null, now: Millis): void {
   const { role } = core;
@@ -64,8 +67,8 @@ function readiness({ health }: Progress): number {
 }
 
 /**
- * Sends `timeoutNow` to the target of a leadership transfer once the target has the whole log. Repeats the message
- * every heartbeat interval, because it may get lost.
+ * Sends `timeoutNow` to the target of a leadership transfer once the target has the whole log. Repeats the
+ * message every heartbeat interval, because it may get lost.
  */
 export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): void {
   const { transfer } = core;
@@ -81,8 +84,8 @@ export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): vo
 }
 
 /**
- * Ends a leadership transfer when a new leader is known or the deadline has passed. The transfer has succeeded only if
- * the new leader is the target.
+ * Ends a leadership transfer when a new leader is known or the deadline has passed. The transfer has
+ * succeeded only if the new leader is the target.
  */
 export function endTransferIfDecided(core: RaftState, now: Millis): void {
   const { transfer } = core;
@@ -107,9 +110,10 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
 }
 
 /**
- * Gives up leadership if this leader's removal from the voters is committed, or if it is stuck: it still sends
- * heartbeats, but a disk write does not finish or its oldest entry does not commit. The leader first tries a leadership
- * transfer. If the transfer fails, it steps down and delays its own next election by one election timeout.
+ * Gives up leadership if this leader's removal from the voters is committed, or if it is stuck: it still
+ * sends heartbeats, but a disk write does not finish or its oldest entry does not commit. The leader first
+ * tries a leadership transfer. If the transfer fails, it steps down and delays its own next election by one
+ * election timeout.
  *
  * A leader whose disk is only degraded can still serve clients. So it transfers leadership only to a voter
  * that is ready to lead, and remains the leader if the transfer fails.

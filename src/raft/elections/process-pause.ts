@@ -3,23 +3,25 @@ import type { RaftState } from '../state/raft-state.ts';
 import { postponeElectionTimeout } from './campaign-timer.ts';
 
 /**
- * How long a node ignores timeouts after its process was paused, in heartbeat intervals. Three intervals let the node
- * read its queued messages, and let a leader send another heartbeat and receive the responses.
+ * How long a node ignores timeouts after its process was paused, in heartbeat intervals. Three intervals let
+ * the node read its queued messages, and let a leader send another heartbeat and receive the responses.
  */
 const GRACE_HEARTBEATS = 3;
 
 /**
- * Handles a pause of this process, which the caller has detected. After a pause the node's timers have expired, while
- * messages from its peers still wait unread in its sockets. Acting on those timers would depose a healthy leader. So a
- * node that wakes up at least one heartbeat interval late gets a grace period, during which it ignores timeouts:
+ * Handles a pause of this process, which the caller has detected. After a pause the node's timers have
+ * expired, while messages from its peers still wait unread in its sockets. Acting on those timers would
+ * depose a healthy leader. So a node that wakes up at least one heartbeat interval late gets a grace period,
+ * during which it ignores timeouts:
  *
  *   timer due ─┤ process paused ├─ wakes up ─┤ grace period ├─ timeouts apply again
  *
  * Two limits apply:
  *
- * - A node gets another grace period only after it has heard from the leader, or after an election timeout. Otherwise a
- *   machine that is always late would never detect a dead leader.
- * - A leader that was paused for a whole election timeout gets no grace period, because it has probably been replaced.
+ * - A node gets another grace period only after it has heard from the leader, or after an election timeout.
+ *   Otherwise a machine that is always late would never detect a dead leader.
+ * - A leader that was paused for a whole election timeout gets no grace period, because it has probably been
+ *   replaced.
  */
 export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis): void {
   const { heartbeatMs, maxElectionTimeoutMs } = core.options;

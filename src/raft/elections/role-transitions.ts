@@ -17,7 +17,8 @@ import { cancelEarlyCampaign, restartElectionTimer } from './campaign-timer.ts';
  *      ▲         timeoutNow (transfer) ────────────▲              │
  *      └── higher term, a leader's message, a lost election, no quorum
  *
- * A candidate that times out becomes a pre-candidate again. Until its term ends, late votes can still make it the leader.
+ * A candidate that times out becomes a pre-candidate again. Until its term ends, late votes can still make it
+ * the leader.
  */
 export function newFollower(now: Millis): Follower {
   return {
@@ -35,11 +36,11 @@ export function newFollower(now: Millis): Follower {
 }
 
 /**
- * Makes this node a follower in `term`. The vote is cleared only if `term` is higher than the current term, so that
- * this node never votes twice in one term.
+ * Makes this node a follower in `term`. The vote is cleared only if `term` is higher than the current term,
+ * so that this node never votes twice in one term.
  *
- * The election timer restarts only if this node was the leader. If every new term restarted the timer, a candidate that
- * cannot win could keep delaying a node that can.
+ * The election timer restarts only if this node was the leader. If every new term restarted the timer, a
+ * candidate that cannot win could keep delaying a node that can.
  */
 export function becomeFollower(core: RaftState, term: Term, leader: MemberId | null, now: Millis): Follower {
   invariant(term >= core.currentTerm, 'the term must not decrease');
@@ -69,8 +70,8 @@ export function castVote(core: RaftState, candidate: MemberId): void {
 }
 
 /**
- * Starts a pre-vote round, which changes no durable state. Forgets the old leader, so that this node can grant the
- * pre-votes of other nodes.
+ * Starts a pre-vote round, which changes no durable state. Forgets the old leader, so that this node can
+ * grant the pre-votes of other nodes.
  */
 export function becomePreCandidate(core: RaftState, now: Millis): PreCandidate {
   invariant(core.role.kind !== 'leader', 'a leader must not start an election');
@@ -114,8 +115,8 @@ export function becomeCandidate(core: RaftState, reason: Candidate['reason'], no
 }
 
 /**
- * Makes this node the leader and appends a no-op entry. Committing the no-op tells the new leader which earlier entries
- * are committed (thesis §6.4).
+ * Makes this node the leader and appends a no-op entry. Committing the no-op tells the new leader which
+ * earlier entries are committed (thesis §6.4).
  */
 export function becomeLeader(core: RaftState, candidacy: Candidate, now: Millis): Leader {
   const { durable } = core.writes;
@@ -123,8 +124,8 @@ export function becomeLeader(core: RaftState, candidacy: Candidate, now: Millis)
     candidacy === core.role || candidacy === core.overdueCandidacy,
     'a node must be a candidate of the current term to become leader',
   );
-  // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
-  // respond to an append as they needed to vote.
+  // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as
+  // long to respond to an append as they needed to vote.
   const voteMs = cappedRoundTripMs(core, candidacy.voteDurableAt, now);
   invariant(
     durable.term === core.currentTerm && durable.votedFor === core.id,
@@ -162,8 +163,9 @@ export function becomeLeader(core: RaftState, candidacy: Candidate, now: Millis)
 }
 
 /**
- * Returns how long the peers took to respond to a request sent at `sentAt`. Callers extend timeouts by this time. It is
- * capped at one election timeout, because a longer time means that this process was paused, perhaps for hours.
+ * Returns how long the peers took to respond to a request sent at `sentAt`. Callers extend timeouts by this
+ * time. It is capped at one election timeout, because a longer time means that this process was paused,
+ * perhaps for hours.
  */
 function cappedRoundTripMs({ options }: RaftState, sentAt: Millis, now: Millis): Millis {
   return Math.min(now - sentAt, options.maxElectionTimeoutMs);
@@ -178,8 +180,8 @@ function createPeerProgress(core: RaftState, nextIndex: number, now: Millis): Ma
 }
 
 /**
- * Fails all unconfirmed reads when this node stops leading. Uncommitted proposals stay in the log; a later leader
- * commits or overwrites them.
+ * Fails all unconfirmed reads when this node stops leading. Uncommitted proposals stay in the log; a later
+ * leader commits or overwrites them.
  */
 function onLeadershipLost(core: RaftState, leader: Leader, now: Millis): void {
   for (const ref of leader.reads.takeAll()) {

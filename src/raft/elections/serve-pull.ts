@@ -7,8 +7,9 @@ import type { PendingPull, RaftState } from '../state/raft-state.ts';
 import { voteRejectionReason } from './election.ts';
 
 /**
- * Sends log entries to a pre-candidate that needs them to win an election (catch-up.ts). Replying changes no durable
- * state. A node that hears from a leader ignores the request, because the leader will send the entries.
+ * Sends log entries to a pre-candidate that needs them to win an election (catch-up.ts). Replying changes no
+ * durable state. A node that hears from a leader ignores the request, because the leader will send the
+ * entries.
  */
 export function onPullRequest(core: RaftState, message: PullRequest, now: Millis): void {
   if (voteRejectionReason(core, message.from, now) !== null) return;
@@ -26,8 +27,8 @@ export function onPullRequest(core: RaftState, message: PullRequest, now: Millis
 }
 
 /**
- * Requests a storage read if a pre-candidate has asked for entries that are no longer in memory. At most one read is
- * requested for each pull request.
+ * Requests a storage read if a pre-candidate has asked for entries that are no longer in memory. At most one
+ * read is requested for each pull request.
  */
 export function requestStorageReadForPull(core: RaftState): void {
   const { pendingPull } = core;
@@ -43,8 +44,8 @@ export function requestStorageReadForPull(core: RaftState): void {
 }
 
 /**
- * Sends the entries read from storage to the pre-candidate that asked for them. Sends nothing if the entries were
- * truncated or compacted during the read.
+ * Sends the entries read from storage to the pre-candidate that asked for them. Sends nothing if the entries
+ * were truncated or compacted during the read.
  */
 export function sendFetchedPullEntries(
   core: RaftState,

@@ -37,7 +37,9 @@ function canAnnounceCommit({ log }: RaftState, peer: Progress): boolean {
   return peer.state === 'replicate' && !log.isCompacted(peer.nextIndex);
 }
 
-/** Returns when the leader next sends `timeoutNow`; Infinity while the target of the transfer lacks entries. */
+/**
+ * Returns when the leader next sends `timeoutNow`; Infinity while the target of the transfer lacks entries.
+ */
 export function timeoutNowDeadline(
   { log, options }: RaftState,
   leader: Leader,
@@ -47,7 +49,10 @@ export function timeoutNowDeadline(
   return hasWholeLog ? transfer.timeoutNowSentAt + options.heartbeatMs : Infinity;
 }
 
-/** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not responded. */
+/**
+ * Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not
+ * responded.
+ */
 export function readIndexBroadcastDeadline({ options }: RaftState, leader: Leader, now: Millis): Millis {
   return leader.reads.pendingSince(now) + (options.readHedgeMs ?? 0);
 }

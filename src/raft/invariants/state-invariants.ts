@@ -81,8 +81,9 @@ function checkPeerProgressInvariants(core: RaftState, leader: Leader): void {
       'peer next index must not exceed the last index plus one',
     );
     invariant(peer.matchIndex <= core.log.lastIndex, 'peer match index must not exceed the last index');
-    // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started. Comparing with
-    // `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is removed and added again.
+    // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started.
+    // Comparing with `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is
+    // removed and added again.
     invariant(
       peer.readSeq <= leader.reads.latest,
       'a peer must not confirm a read barrier that this leader has not sent',

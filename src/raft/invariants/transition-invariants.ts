@@ -4,7 +4,9 @@ import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 import { highestQuorumValue } from '../members/quorum.ts';
 import type { RaftState } from '../state/raft-state.ts';
 
-/** A copy of parts of the state, taken before a step so that it can be compared with the state after the step. */
+/**
+ * A copy of parts of the state, taken before a step so that it can be compared with the state after the step.
+ */
 export interface PreviousState {
   readonly term: Term;
   readonly votedFor: MemberId | null;
@@ -36,8 +38,8 @@ export function captureState(core: RaftState): PreviousState {
 }
 
 /**
- * Checks the invariants of one step: for example, the term and the commit index never decrease, and committed entries
- * never change.
+ * Checks the invariants of one step: for example, the term and the commit index never decrease, and committed
+ * entries never change.
  */
 export function checkTransition(before: PreviousState, core: RaftState): void {
   invariant(core.currentTerm >= before.term, 'the term must not decrease');

@@ -2,19 +2,24 @@ import { invariant } from '../../base/assert.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
 
-/** Bytes added to each entry's payload size when memory is counted, so that size limits also bound empty entries. */
+/**
+ * Bytes added to each entry's payload size when memory is counted, so that size limits also bound empty
+ * entries.
+ */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
 export function entryBytes(entry: Entry): number {
   return ENTRY_OVERHEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0);
 }
 
-/** The array is not shrunk until at least this many slots at its start are unused, to avoid frequent copying. */
+/**
+ * The array is not shrunk until at least this many slots at its start are unused, to avoid frequent copying.
+ */
 const MIN_SLOTS_TO_SHRINK = 1024;
 
 /**
- * The newest log entries, cached in memory in a deque that starts at index `first`. Entries are evicted from the front
- * when the cache is too large, and removed from the back when the log is truncated.
+ * The newest log entries, cached in memory in a deque that starts at index `first`. Entries are evicted from
+ * the front when the cache is too large, and removed from the back when the log is truncated.
  */
 export class EntryTail {
   #entries: (Entry | undefined)[] = [];
@@ -52,7 +57,9 @@ export class EntryTail {
     this.#bytes += entryBytes(entry);
   }
 
-  /** Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry. */
+  /**
+   * Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry.
+   */
   slice(from: LogIndex, to: LogIndex, maxBytes: number): readonly Entry[] {
     invariant(
       from >= this.#first && from <= to && to < this.end,
@@ -78,7 +85,10 @@ export class EntryTail {
     if (index < this.#first) this.#first = index;
   }
 
-  /** Evicts the oldest entries until at most `maxBytes` bytes remain. Never evicts an entry after index `through`. */
+  /**
+   * Evicts the oldest entries until at most `maxBytes` bytes remain. Never evicts an entry after index
+   * `through`.
+   */
   evict(through: LogIndex, maxBytes: number): void {
     while (this.#bytes > maxBytes && this.#first <= through && this.#first < this.end) {
       this.#bytes -= entryBytes(this.get(this.#first));

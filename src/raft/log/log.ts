@@ -14,8 +14,9 @@ export interface UnwrittenChanges {
 }
 
 /**
- * The Raft log of one node. Memory holds the terms and memberships of all entries, but only the newest entries
- * themselves (the tail). The log begins after `base`, the last entry that was compacted into a snapshot.
+ * The Raft log of one node. Memory holds the terms and memberships of all entries, but only the newest
+ * entries themselves (the tail). The log begins after `base`, the last entry that was compacted into a
+ * snapshot.
  *
  *   base ─────────── tail.first ─────────── written ─────────── last
  *   on disk only     on disk and in memory  in memory only
@@ -75,8 +76,8 @@ export class RaftLog {
   }
 
   /**
-   * The log index at which the current membership took effect. If the log has no entry for that membership, the result
-   * is at most the last compacted index.
+   * The log index at which the current membership took effect. If the log has no entry for that membership,
+   * the result is at most the last compacted index.
    */
   get membershipIndex(): LogIndex {
     return this.#memberships.latestIndex;
@@ -107,7 +108,10 @@ export class RaftLog {
     return index <= this.#terms.baseIndex;
   }
 
-  /** Returns the index and term of the entry at `index`, which must be in the log or be the last compacted entry. */
+  /**
+   * Returns the index and term of the entry at `index`, which must be in the log or be the last compacted
+   * entry.
+   */
   positionAt(index: LogIndex): LogPosition {
     const term = this.#terms.termAt(index);
     invariant(term !== null, 'the requested index must be in the log');
@@ -115,16 +119,16 @@ export class RaftLog {
   }
 
   /**
-   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
-   * before the last compacted entry.
+   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position
+   * would lie before the last compacted entry.
    */
   lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     return this.#terms.lastWithTermAtMost(index, term);
   }
 
   /**
-   * Whether a log that ends at `other` is at least as up to date as this log. Compares the last terms first, and then
-   * the last indexes (Raft §5.4.1).
+   * Whether a log that ends at `other` is at least as up to date as this log. Compares the last terms first,
+   * and then the last indexes (Raft §5.4.1).
    */
   isCandidateUpToDate(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term > this.lastTerm;
@@ -161,8 +165,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry. The range
-   * must be in memory.
+   * Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry.
+   * The range must be in memory.
    */
   slice(from: LogIndex, to: LogIndex, maxBytes: number): readonly Entry[] {
     return this.#tail.slice(from, to, maxBytes);

@@ -3,11 +3,11 @@ import type { Membership, MembershipAt } from '../contract/membership.ts';
 import type { LogIndex } from '../contract/types.ts';
 
 /**
- * The memberships in the log, as a stack. The bottom is the membership that applied at the last compacted entry. The
- * top is the current membership, which applies even before it is committed (Raft §6).
+ * The memberships in the log, as a stack. The bottom is the membership that applied at the last compacted
+ * entry. The top is the current membership, which applies even before it is committed (Raft §6).
  *
- * All memberships are kept, because a truncation may remove several of them, and a restarted node does not know which
- * of them were committed.
+ * All memberships are kept, because a truncation may remove several of them, and a restarted node does not
+ * know which of them were committed.
  */
 export class MembershipHistory {
   readonly #stack: MembershipAt[];

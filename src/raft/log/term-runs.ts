@@ -11,21 +11,25 @@ import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts'
 export const MAX_TERM_RUNS = 256;
 
 /**
- * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The log begins at
- * the base, which is the last compacted entry. Runs before the base are kept only for `runsThrough`.
+ * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The log
+ * begins at the base, which is the last compacted entry. Runs before the base are kept only for
+ * `runsThrough`.
  *
  *   index   0 1 2 3 4 5 6      runs  {from 0, term 0} {from 1, term 1} {from 4, term 3} {from 6, term 4}
  *   term    0 1 1 1 3 3 4
  *
- * Invariants: `from` and `term` both increase strictly, and a run contains the base. Lookups are binary searches.
- * Only a term with a leader adds a run, so the list stays short even after years.
+ * Invariants: `from` and `term` both increase strictly, and a run contains the base. Lookups are binary
+ * searches. Only a term with a leader adds a run, so the list stays short even after years.
  */
 export class TermRuns {
   readonly #runs: TermRun[];
   #baseIndex: LogIndex;
   #lastIndex: LogIndex;
 
-  /** `runs` are the term runs of the entries up to `lastIndex`. They must cover at least the entries after `base`. */
+  /**
+   * `runs` are the term runs of the entries up to `lastIndex`. They must cover at least the entries after
+   * `base`.
+   */
   constructor(base: LogPosition, runs: readonly TermRun[], lastIndex: LogIndex) {
     const [first] = runs;
     invariant(first !== undefined || lastIndex === base.index, 'a non-empty log must have term ranges');
@@ -75,15 +79,18 @@ export class TermRuns {
     return this.last.term;
   }
 
-  /** Returns the term at `index`; null if `index` is before the last compacted entry or after the end of the log. */
+  /**
+   * Returns the term at `index`; null if `index` is before the last compacted entry or after the end of the
+   * log.
+   */
   termAt(index: LogIndex): Term | null {
     if (index > this.#lastIndex || index < this.#baseIndex) return null;
     return this.#runs[this.#positionOfRunContaining(index)]?.term ?? null;
   }
 
   /**
-   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
-   * before the last compacted entry.
+   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position
+   * would lie before the last compacted entry.
    */
   lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     const bounded = Math.min(index, this.#lastIndex);
@@ -95,7 +102,10 @@ export class TermRuns {
     return last < this.#baseIndex ? null : { index: last, term: this.#runAtPosition(at).term };
   }
 
-  /** Returns the last `MAX_TERM_RUNS` runs that begin at or before `index`, including runs of compacted entries. */
+  /**
+   * Returns the last `MAX_TERM_RUNS` runs that begin at or before `index`, including runs of compacted
+   * entries.
+   */
   runsThrough(index: LogIndex): readonly TermRun[] {
     const end = this.#positionOfRunContaining(index) + 1;
     return this.#runs.slice(Math.max(0, end - MAX_TERM_RUNS), end);
@@ -137,8 +147,8 @@ export class TermRuns {
   }
 
   /**
-   * Returns the array position of the run that contains `index`; -1 if `index` is before the first run. The last run is
-   * checked first, because most calls ask about the end of the log.
+   * Returns the array position of the run that contains `index`; -1 if `index` is before the first run. The
+   * last run is checked first, because most calls ask about the end of the log.
    */
   #positionOfRunContaining(index: LogIndex): number {
     if (index >= this.last.from) return this.#runs.length - 1;

@@ -11,16 +11,19 @@ interface IssuedWrite {
   readonly seq: WriteSeq;
   readonly hardState: HardState;
   readonly issuedAt: Millis;
-  /** The log will be durable up to this index once storage acknowledges this write. A truncation lowers the index. */
+  /**
+   * The log will be durable up to this index once storage acknowledges this write. A truncation lowers the
+   * index.
+   */
   lastIndex: LogIndex;
 }
 
 /**
  * Tracks the writes that were issued to storage, in order, and derives what is durable.
  *
- * Each unfinished write records the log index that will be durable once storage acknowledges the write. A truncation
- * lowers that index in all unfinished writes, and in `durable` too. So if entries are replaced while their write is in
- * flight, the acknowledgement of that write does not count for the replacements:
+ * Each unfinished write records the log index that will be durable once storage acknowledges the write. A
+ * truncation lowers that index in all unfinished writes, and in `durable` too. So if entries are replaced
+ * while their write is in flight, the acknowledgement of that write does not count for the replacements:
  *
  *   issue #1  append 5..6      in flight  #1 → 6
  *   truncate from 5            in flight  #1 → 4
@@ -56,15 +59,18 @@ export class WriteQueue {
     return this.#inFlight[0]?.issuedAt ?? null;
   }
 
-  /** Returns the queue's state without times and sequence numbers, so that the simulator can compare states. */
+  /**
+   * Returns the queue's state without times and sequence numbers, so that the simulator can compare states.
+   */
   fingerprint(): unknown {
     const inFlight = this.#inFlight.map(({ hardState, lastIndex }) => [hardState, lastIndex]);
     return [this.#durable, this.#lastHardState, inFlight];
   }
 
   /**
-   * Records a new write and returns its sequence number. `lastIndex` is the log's last index now. Storage completes
-   * writes in order, so the log will be durable up to `lastIndex` after this write, even if the write has no entries.
+   * Records a new write and returns its sequence number. `lastIndex` is the log's last index now. Storage
+   * completes writes in order, so the log will be durable up to `lastIndex` after this write, even if the
+   * write has no entries.
    */
   recordIssuedWrite(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
     const { term, votedFor } = this.#lastHardState;

@@ -3,15 +3,15 @@ import type { Membership } from '../contract/membership.ts';
 import type { MemberId } from '../contract/types.ts';
 
 /**
- * Returns the highest value that a quorum of voters has reached. The leader uses this for match indexes, for ReadIndex
- * confirmations and for the times of last contact.
+ * Returns the highest value that a quorum of voters has reached. The leader uses this for match indexes, for
+ * ReadIndex confirmations and for the times of last contact.
  *
  *   values of voters   9 7 4      ->  7    two of three are at 7 or above
  *   values of voters   9 7 4 2    ->  4    three of four are at 4 or above
  *   joint consensus    the lower of the results for the old voters and for the new voters (Raft §6)
  *
- * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug in an
- * incrementally sorted list committed entries without a quorum (issue 1802).
+ * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug
+ * in an incrementally sorted list committed entries without a quorum (issue 1802).
  */
 export function highestQuorumValue(membership: Membership, valueOf: (id: MemberId) => number): number {
   return Math.min(

@@ -10,15 +10,16 @@ import { membersOf } from './quorum.ts';
 type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
 
 /**
- * Starts a membership change. Every change of voters uses joint consensus (Raft §6). In this example D replaces C:
+ * Starts a membership change. Every change of voters uses joint consensus (Raft §6). In this example D
+ * replaces C:
  *
  *   log entry              membership      a decision needs
  *   7                      ABC             a majority of ABC
  *   8                      ABC and ABD     a majority of ABC and a majority of ABD
  *   9, once 8 commits      ABD             a majority of ABD; C receives the log until 9 commits
  *
- * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own log. A change
- * that affects only learners needs a single entry, because it changes no majority.
+ * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own
+ * log. A change that affects only learners needs a single entry, because it changes no majority.
  *
  * Only one change runs at a time, and only after this leader has committed an entry of its own term. Without
  * the second condition, single-server changes by two successive leaders can have disjoint majorities (Ongaro,
@@ -41,9 +42,9 @@ export function mayReconfigure({ role, transfer, commitIndex, log }: RaftState):
 }
 
 /**
- * Continues a membership change once the newest membership entry is committed. After a joint membership, the leader
- * appends the final membership, even if an earlier leader began the change. After a final membership, the leader stops
- * replicating to the removed members.
+ * Continues a membership change once the newest membership entry is committed. After a joint membership, the
+ * leader appends the final membership, even if an earlier leader began the change. After a final membership,
+ * the leader stops replicating to the removed members.
  */
 export function advanceMembershipChange(core: RaftState, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
@@ -56,8 +57,8 @@ export function advanceMembershipChange(core: RaftState, leader: Leader, now: Mi
 }
 
 /**
- * Appends a membership entry and starts replicating to new members. Removed members still receive the log until the
- * entry is committed, because the commit may need their acknowledgements.
+ * Appends a membership entry and starts replicating to new members. Removed members still receive the log
+ * until the entry is committed, because the commit may need their acknowledgements.
  */
 function appendMembership(core: RaftState, leader: Leader, membership: Membership, now: Millis): void {
   invariant(membership.voters.length > 0, 'a membership must have at least one voter');

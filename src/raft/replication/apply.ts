@@ -5,14 +5,14 @@ import { requestFetch } from '../state/fetches.ts';
 import type { RaftState } from '../state/raft-state.ts';
 
 /**
- * Size of one storage read of entries to apply, as a multiple of `maxAppendBytes`. With smaller reads, a restart with a
- * million keys took 10 % longer.
+ * Size of one storage read of entries to apply, as a multiple of `maxAppendBytes`. With smaller reads, a
+ * restart with a million keys took 10 % longer.
  */
 const APPLY_FETCH_SIZE_FACTOR = 8;
 
 /**
- * Returns the next committed entries for the state machine, in order and each only once. An entry is returned only
- * after it is durable on this node, so that a restart never finds an applied entry missing from the log.
+ * Returns the next committed entries for the state machine, in order and each only once. An entry is returned
+ * only after it is durable on this node, so that a restart never finds an applied entry missing from the log.
  */
 export function takeEntriesToApply(core: RaftState): readonly Entry[] {
   if (!hasEntriesToApply(core)) return EMPTY_LIST;
@@ -33,7 +33,10 @@ function lastApplicableIndex(core: RaftState): number {
   return Math.min(core.commitIndex, core.writes.durable.index);
 }
 
-/** Returns the next entries to apply: first those that were read from storage, then those that follow in memory. */
+/**
+ * Returns the next entries to apply: first those that were read from storage, then those that follow in
+ * memory.
+ */
 function takeAvailableEntries(core: RaftState): readonly Entry[] {
   const fetched = core.fetches.applyEntries;
   core.fetches.applyEntries = EMPTY_LIST;
@@ -58,7 +61,10 @@ function fetchEntriesToApply(core: RaftState): void {
   });
 }
 
-/** Receives entries that storage read for applying. They cannot be stale, because committed entries never change. */
+/**
+ * Receives entries that storage read for applying. They cannot be stale, because committed entries never
+ * change.
+ */
 export function onEntriesFetchedForApply(core: RaftState, entries: readonly Entry[]): void {
   core.fetches.applyFetch = null;
   core.fetches.applyEntries = entries;

@@ -10,19 +10,21 @@ import type { Follower, RaftState } from '../state/raft-state.ts';
 import { storeEntries } from '../state/store-entries.ts';
 
 /**
- * A follower normally responds to an append only after the entries are durable. If it has sent no response for this
- * many heartbeat intervals, it sends an extra response immediately. The value is above 1, so that most appends get only one
- * response.
+ * A follower normally responds to an append only after the entries are durable. If it has sent no response
+ * for this many heartbeat intervals, it sends an extra response immediately. The value is above 1, so that
+ * most appends get only one response.
  */
 const MAX_SILENT_HEARTBEATS = 2;
 
 /**
- * If all of the leader's messages arrive late for this many milliseconds, the follower accepts the delay as the new
- * normal latency, and counts the messages as on time again.
+ * If all of the leader's messages arrive late for this many milliseconds, the follower accepts the delay as
+ * the new normal latency, and counts the messages as on time again.
  */
 const MAX_LATENESS_MS = 10_000;
 
-/** Handles an append from this term's leader: checks `prevLog`, stores new entries and schedules the response. */
+/**
+ * Handles an append from this term's leader: checks `prevLog`, stores new entries and schedules the response.
+ */
 export function onAppend(core: RaftState, message: AppendEntries, now: Millis): void {
   // `dispatchMessage` has rejected a lower term or adopted a higher one, so a peer cannot violate this.
   invariant(message.term === core.currentTerm, 'only an append of the current term may be handled');
@@ -37,11 +39,11 @@ export function onAppend(core: RaftState, message: AppendEntries, now: Millis): 
   storeEntries(core, message.entries);
   recordClusterTime(core, message.term, message.clusterTimeMs);
   const matched = message.prevLog.index + message.entries.length;
-  // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit index,
-  // because the leader has all committed entries (Leader Completeness).
+  // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit
+  // index, because the leader has all committed entries (Leader Completeness).
   follower.accepted = Math.max(follower.accepted, matched, core.commitIndex);
-  // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from another
-  // leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
+  // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from
+  // another leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
   commitThrough(core, Math.min(message.leaderCommit, follower.accepted));
   if (!isSkippable && !canDeferResponse(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
@@ -49,9 +51,9 @@ export function onAppend(core: RaftState, message: AppendEntries, now: Millis): 
 }
 
 /**
- * Handles the leader's notice that it has compacted entries that this node seems to need. If this node already has the
- * leader's last compacted entry (`message.base`), it treats the message as a heartbeat. Otherwise the next `drain`
- * tells the caller to fetch a snapshot.
+ * Handles the leader's notice that it has compacted entries that this node seems to need. If this node
+ * already has the leader's last compacted entry (`message.base`), it treats the message as a heartbeat.
+ * Otherwise the next `drain` tells the caller to fetch a snapshot.
  */
 export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now: Millis): void {
   if (isStaleLeaderMessage(core, message.sentAt)) return;
@@ -79,12 +81,13 @@ function isStaleLeaderMessage(core: RaftState, sentAt: Millis): boolean {
 }
 
 /**
- * Records the send time of a message from the leader, and updates `follower.lastOnTime` if the message arrived on time.
- * Late messages do not prove that the leader is alive: on a slow link, queued data keeps arriving long after its sender
- * has stopped.
+ * Records the send time of a message from the leader, and updates `follower.lastOnTime` if the message
+ * arrived on time. Late messages do not prove that the leader is alive: on a slow link, queued data keeps
+ * arriving long after its sender has stopped.
  *
- * A message is late if, since the last on-time message, the leader's clock has advanced less than half as much as this
- * node's clock. Comparing elapsed times cancels out both a constant latency and an offset between the clocks.
+ * A message is late if, since the last on-time message, the leader's clock has advanced less than half as
+ * much as this node's clock. Comparing elapsed times cancels out both a constant latency and an offset
+ * between the clocks.
  */
 function recordLeaderSendTime(core: RaftState, follower: Follower, sentAt: Millis, now: Millis): void {
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
@@ -103,9 +106,9 @@ export function takeSnapshotOffer(core: RaftState): MemberId | null {
 }
 
 /**
- * Whether the follower can skip its response to an append. The response is unnecessary if the append only announces a
- * new commit index and the follower has replied within the last half heartbeat interval. Entries of earlier appends are
- * still acknowledged as soon as they are durable.
+ * Whether the follower can skip its response to an append. The response is unnecessary if the append only
+ * announces a new commit index and the follower has replied within the last half heartbeat interval. Entries
+ * of earlier appends are still acknowledged as soon as they are durable.
  */
 function canSkipResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
   return (
@@ -118,22 +121,23 @@ function canSkipResponse(core: RaftState, follower: Follower, message: AppendEnt
 }
 
 /**
- * Whether this log matches the leader's at the given position. A committed index always matches, even if it is
- * compacted, because every later leader has all committed entries.
+ * Whether this log matches the leader's at the given position. A committed index always matches, even if it
+ * is compacted, because every later leader has all committed entries.
  */
 function logMatchesAt(core: RaftState, { index, term }: LogPosition): boolean {
   return index <= core.commitIndex || core.log.termAt(index) === term;
 }
 
 /**
- * Rejects an append whose `prevLog` entry is not in this log. The response has a hint that tells the leader where to
- * retry. The hint skips this node's entries with a term above `prevLog.term`, because those cannot match. In the example,
- * entries are written as index@term:
+ * Rejects an append whose `prevLog` entry is not in this log. The response has a hint that tells the leader
+ * where to retry. The hint skips this node's entries with a term above `prevLog.term`, because those cannot
+ * match. In the example, entries are written as index@term:
  *
  *   follower  1@1 2@1 3@2 4@2      prevLog 4@3 is rejected with hint 4@2, so the leader skips its terms above 2
  *   leader    1@1 2@1 3@1 4@3      prevLog 3@1 is rejected with hint 2@1, where the logs match
  *
- * The logs always match at the commit index, so the search for a hint never goes past the last compacted entry.
+ * The logs always match at the commit index, so the search for a hint never goes past the last compacted
+ * entry.
  */
 function rejectAppend(core: RaftState, message: AppendEntries, now: Millis): void {
   const hint = core.log.lastWithTermAtMost(message.prevLog.index, message.prevLog.term);
@@ -154,9 +158,9 @@ function rejectAppend(core: RaftState, message: AppendEntries, now: Millis): voi
 }
 
 /**
- * Whether the response to an append can wait until the new entries are durable, which saves a second response. The
- * response cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this node has not replied for
- * two heartbeat intervals.
+ * Whether the response to an append can wait until the new entries are durable, which saves a second
+ * response. The response cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this
+ * node has not replied for two heartbeat intervals.
  */
 function canDeferResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
   const confirmsRead = message.readSeq > follower.readSeq;
@@ -166,8 +170,8 @@ function canDeferResponse(core: RaftState, follower: Follower, message: AppendEn
 }
 
 /**
- * Acknowledges to the leader the entries that are durable here and match the leader's log. Called once per `drain`, so
- * one response covers any number of appends and writes.
+ * Acknowledges to the leader the entries that are durable here and match the leader's log. Called once per
+ * `drain`, so one response covers any number of appends and writes.
  */
 export function acknowledgeAppends(core: RaftState, now: Millis): void {
   const { role, leader, writes } = core;

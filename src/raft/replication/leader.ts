@@ -59,9 +59,9 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   }
   if (!result.accepted && hasLostEntries(peer, result, message.sentAt)) {
     peer.markLogRegressed();
-    // The peer has lost entries, so the index that a quorum has stored (`quorumMatch`) may now be lower. Reset that
-    // index, so that it grows again as the other peers catch up. Also restart the timer that detects stalled
-    // replication.
+    // The peer has lost entries, so the index that a quorum has stored (`quorumMatch`) may now be lower.
+    // Reset that index, so that it grows again as the other peers catch up. Also restart the timer that
+    // detects stalled replication.
     role.quorumMatch = 0;
     role.progressAt = now;
   }
@@ -69,8 +69,8 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
     core.regressedPeers.push(peer.id);
     return;
   }
-  // Record when the acknowledged append was sent, not when the response arrived. A response that waited in a queue while
-  // this process was paused does not prove that the peer is alive now.
+  // Record when the acknowledged append was sent, not when the response arrived. A response that waited in a
+  // queue while this process was paused does not prove that the peer is alive now.
   peer.ackedSentAt = Math.max(peer.ackedSentAt, Math.min(message.sentAt, now));
   recordPeerContact(core, role, peer, now);
   peer.health = message.health;
@@ -78,8 +78,9 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   if (result.accepted) {
     const hasMore = result.matchIndex > peer.matchIndex;
     peer.recordAccepted(result.matchIndex, now);
-    // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
-    // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
+    // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the
+    // time of contact is derived from the append's send time, but that time is too old when appends queue up
+    // on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.graceUntil) peer.contactAt = now;
     if (peer.matchIndex > role.quorumMatch) advanceCommit(core, role, now);
   } else {
@@ -89,10 +90,10 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
 }
 
 /**
- * Updates the time at which the peer was last known to be alive. The estimate is the send time of the acknowledged append
- * plus the shortest round trip. With the send time alone, a leader with distant followers would step down needlessly.
- * If the leader had not heard from a quorum for a while before this response, the gap is recorded, because frequent
- * gaps lengthen the timeouts (heartbeat-gaps.ts).
+ * Updates the time at which the peer was last known to be alive. The estimate is the send time of the
+ * acknowledged append plus the shortest round trip. With the send time alone, a leader with distant followers
+ * would step down needlessly. If the leader had not heard from a quorum for a while before this response, the
+ * gap is recorded, because frequent gaps lengthen the timeouts (heartbeat-gaps.ts).
  */
 function recordPeerContact(core: RaftState, leader: Leader, peer: Progress, now: Millis): void {
   peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.ackedSentAt);
@@ -104,20 +105,21 @@ function recordPeerContact(core: RaftState, leader: Leader, peer: Progress, now:
 }
 
 /**
- * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a disk
- * rollback. A correct follower keeps acknowledged entries for the whole term. So data was lost if the peer rejects an
- * append that was sent after the acknowledgement, and whose `prevLog` is an acknowledged entry. A rejection with
- * `prevLogIndex` 0 is ignored, because it responds to a message from an older term (dispatch.ts).
+ * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a
+ * disk rollback. A correct follower keeps acknowledged entries for the whole term. So data was lost if the
+ * peer rejects an append that was sent after the acknowledgement, and whose `prevLog` is an acknowledged
+ * entry. A rejection with `prevLogIndex` 0 is ignored, because it responds to a message from an older term
+ * (dispatch.ts).
  */
 function hasLostEntries(peer: Progress, { prevLogIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevLogIndex > 0 && prevLogIndex <= peer.matchIndex && sentAt > peer.matchedAt;
 }
 
 /**
- * Chooses where to retry after a follower rejected an append. The rejection's hint is the follower's last entry that
- * may match. The leader searches backwards from the hint's index and skips its own entries with a term above the hint's
- * term, because those cannot match. So each round trip can skip a whole term instead of one entry. If the search
- * reaches compacted entries, the follower is offered a snapshot (replication.ts).
+ * Chooses where to retry after a follower rejected an append. The rejection's hint is the follower's last
+ * entry that may match. The leader searches backwards from the hint's index and skips its own entries with a
+ * term above the hint's term, because those cannot match. So each round trip can skip a whole term instead of
+ * one entry. If the search reaches compacted entries, the follower is offered a snapshot (replication.ts).
  */
 function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendRejected): void {
   if (peer.isStaleRejection(rejection.prevLogIndex)) return;
@@ -127,9 +129,9 @@ function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendReje
 }
 
 /**
- * Advances the commit index to the highest index that is durable on a quorum. Only entries of this term, from the no-op
- * on, are committed by counting replicas; earlier entries are committed with them (Raft §5.4.2). The leader's own copy
- * counts once it is durable.
+ * Advances the commit index to the highest index that is durable on a quorum. Only entries of this term, from
+ * the no-op on, are committed by counting replicas; earlier entries are committed with them (Raft §5.4.2).
+ * The leader's own copy counts once it is durable.
  */
 export function advanceCommit(core: RaftState, leader: Leader, now: Millis): void {
   const index = highestQuorumValue(core.log.membership, (id) =>
@@ -153,9 +155,9 @@ export function advanceCommit(core: RaftState, leader: Leader, now: Millis): voi
 }
 
 /**
- * Sets when each peer must be told that the commit index has risen above `previous`. The delay gives the next regular
- * append a chance to carry the index. When a client writes one value after another, this saves one message per write
- * and follower.
+ * Sets when each peer must be told that the commit index has risen above `previous`. The delay gives the next
+ * regular append a chance to carry the index. When a client writes one value after another, this saves one
+ * message per write and follower.
  */
 function scheduleCommitNotices(
   { options }: RaftState,
@@ -205,8 +207,8 @@ function rejectProposal(
 }
 
 /**
- * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's no-op,
- * because a new leader does not know the true commit index until its no-op is committed.
+ * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's
+ * no-op, because a new leader does not know the true commit index until its no-op is committed.
  */
 export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadInput, now: Millis): void {
   const { role } = core;

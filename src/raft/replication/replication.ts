@@ -19,13 +19,17 @@ interface EntryBatch {
 
 const EMPTY_BATCH: EntryBatch = { entries: EMPTY_LIST, bytes: 0 };
 
-/** The batches of one drain by their first index. Peers share a batch, so that its entries are encoded only once. */
+/**
+ * The batches of one drain by their first index. Peers share a batch, so that its entries are encoded only
+ * once.
+ */
 type SharedBatches = Map<LogIndex, EntryBatch>;
 
 /**
- * Sends each peer the entries that it lacks, once per drain. So all proposals since the last drain share an append, and
- * appends get larger as the load grows. A peer that gets no entries may get an empty append, which serves as a
- * heartbeat, requests a ReadIndex confirmation, announces a new commit index, or probes where the logs match.
+ * Sends each peer the entries that it lacks, once per drain. So all proposals since the last drain share an
+ * append, and appends get larger as the load grows. A peer that gets no entries may get an empty append,
+ * which serves as a heartbeat, requests a ReadIndex confirmation, announces a new commit index, or probes
+ * where the logs match.
  */
 export function replicate(core: RaftState, leader: Leader, now: Millis): void {
   const { log } = core;
@@ -63,7 +67,9 @@ function heartbeatThresholdMs({ options: { heartbeatMs } }: RaftState, leader: L
   return heartbeatMs;
 }
 
-/** Sends the peer as many of the entries that it lacks as its window admits. Returns whether it has sent any. */
+/**
+ * Sends the peer as many of the entries that it lacks as its window admits. Returns whether it has sent any.
+ */
 function sendEntries(
   core: RaftState,
   leader: Leader,
@@ -110,8 +116,8 @@ function sendAppend(
 }
 
 /**
- * Tells a peer that it needs a snapshot, because the entries that it lacks are compacted. Like an append, this message
- * serves as a heartbeat and requests ReadIndex confirmations.
+ * Tells a peer that it needs a snapshot, because the entries that it lacks are compacted. Like an append,
+ * this message serves as a heartbeat and requests ReadIndex confirmations.
  */
 function offerSnapshot(core: RaftState, leader: Leader, peer: Progress, now: Millis): void {
   core.outbox.push({
@@ -128,8 +134,9 @@ function offerSnapshot(core: RaftState, leader: Leader, peer: Progress, now: Mil
 }
 
 /**
- * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the entries are
- * only on disk. In that case it requests a storage read, unless the leader is still probing where the logs match.
+ * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the
+ * entries are only on disk. In that case it requests a storage read, unless the leader is still probing where
+ * the logs match.
  */
 function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): EntryBatch | null {
   const { log } = core;
@@ -138,8 +145,8 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
   peer.fetched = null;
   if (fetched?.[0]?.index === nextIndex) return toEntryBatch(fetched);
   if (nextIndex < log.tailFirst) {
-    // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
-    // append, so the leader sends it without entries.
+    // Read from disk only once the logs are known to match. In the probe state the peer will probably reject
+    // the append, so the leader sends it without entries.
     if (peer.state === 'replicate' && peer.fetch === null) {
       peer.fetch = requestFetch(core, { purpose: 'peer', from: nextIndex, to: log.tailFirst - 1, maxBytes });
     }
@@ -157,15 +164,16 @@ function toEntryBatch(entries: readonly Entry[]): EntryBatch {
 }
 
 /**
- * Receives entries that storage has read for a peer. The entries are discarded if this node no longer leads, or if the
- * peer's next index changed during the read.
+ * Receives entries that storage has read for a peer. The entries are discarded if this node no longer leads,
+ * or if the peer's next index changed during the read.
  */
 export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries: readonly Entry[]): void {
   if (core.role.kind !== 'leader') return;
   for (const peer of core.role.peers.values()) {
     if (peer.fetch !== fetch) continue;
-    // An empty result means that storage is compacting these entries. Leave the fetch pending, because retrying would
-    // fail in a loop. `cancelCompactedFetches` clears the fetch when the compaction is reported.
+    // An empty result means that storage is compacting these entries. Leave the fetch pending, because
+    // retrying would fail in a loop. `cancelCompactedFetches` clears the fetch when the compaction is
+    // reported.
     const [first] = entries;
     if (first === undefined) return;
     const lastIndex = first.index + entries.length - 1;
@@ -175,17 +183,20 @@ export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries:
   }
 }
 
-/** Cancels pending storage reads for peers whose next entry is compacted by now. Those peers need a snapshot. */
+/**
+ * Cancels pending storage reads for peers whose next entry is compacted by now. Those peers need a snapshot.
+ */
 export function cancelCompactedFetches(core: RaftState): void {
   if (core.role.kind !== 'leader') return;
   for (const peer of core.role.peers.values()) if (core.log.isCompacted(peer.nextIndex)) peer.fetch = null;
 }
 
 /**
- * Whether the leader should ask this peer now for a ReadIndex confirmation of leadership (thesis §6.4). At first the
- * leader asks only enough peers for a quorum, and prefers those that responded most recently. In a cluster of three
- * nodes this halves the work of a read. If the read is still unconfirmed after `readHedgeMs`, the leader asks the other
- * peers too (hedged requests: Dean and Barroso, "The Tail at Scale", 2013).
+ * Whether the leader should ask this peer now for a ReadIndex confirmation of leadership (thesis §6.4). At
+ * first the leader asks only enough peers for a quorum, and prefers those that responded most recently. In a
+ * cluster of three nodes this halves the work of a read. If the read is still unconfirmed after
+ * `readHedgeMs`, the leader asks the other peers too (hedged requests: Dean and Barroso, "The Tail at Scale",
+ * 2013).
  *
  *   5 nodes, A leads     B and C responded last: asked immediately        D and E: asked after `readHedgeMs`
  */

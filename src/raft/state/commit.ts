@@ -2,7 +2,9 @@ import { invariant } from '../../base/assert.ts';
 import type { LogIndex } from '../contract/types.ts';
 import type { RaftState } from './raft-state.ts';
 
-/** Raises the commit index to `index`, unless it is that high already. Nothing else changes the commit index. */
+/**
+ * Raises the commit index to `index`, unless it is that high already. Nothing else changes the commit index.
+ */
 export function commitThrough(core: RaftState, index: LogIndex): void {
   if (index <= core.commitIndex) return;
   invariant(index <= core.log.lastIndex, 'the commit index must not exceed the last index');

@@ -2,15 +2,15 @@ import type { Millis } from '../../base/clock.ts';
 import type { RaftOptions } from '../contract/io.ts';
 
 /**
- * How fast the measured disk delay decays, in milliseconds per elapsed millisecond: a delay of 1 s decays to 0 in 10 s.
- * The decay keeps a single slow sync from lengthening later elections.
+ * How fast the measured disk delay decays, in milliseconds per elapsed millisecond: a delay of 1 s decays to
+ * 0 in 10 s. The decay keeps a single slow sync from lengthening later elections.
  */
 const DECAY_PER_MS = 0.1;
 
 /**
- * How many election timeouts a leader may go without progress on its disk or its commit index before it gives up
- * leadership (a "gray failure"). With a value below 2, one slow sync would cause an election. With a much higher value,
- * a stalled leader would block the cluster for a long time.
+ * How many election timeouts a leader may go without progress on its disk or its commit index before it gives
+ * up leadership (a "gray failure"). With a value below 2, one slow sync would cause an election. With a much
+ * higher value, a stalled leader would block the cluster for a long time.
  */
 const STALL_ELECTION_TIMEOUTS = 3;
 /**
@@ -53,9 +53,9 @@ const PROBE_INTERVAL_MS = 1_000;
  * **Election timeouts** are extended on slow disks. For this the estimator keeps a slowly decaying maximum of
  * the time from issuing a write until its completion is reported, including event-loop lag.
  *
- * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, a rival
- * times out before the candidate has won, and the election may repeat forever. So the timeout range [min, max) becomes
- * [min + 2 P, max + 4 P), where P is the measured time minus one heartbeat interval:
+ * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, a
+ * rival times out before the candidate has won, and the election may repeat forever. So the timeout range
+ * [min, max) becomes [min + 2 P, max + 4 P), where P is the measured time minus one heartbeat interval:
  *
  *   sync time               P                  timeout with default settings
  *   up to one heartbeat     0                  300 to 600 ms
@@ -67,7 +67,8 @@ const PROBE_INTERVAL_MS = 1_000;
  * recovered. But the capped timeout may be too short for very slow disks. So once a whole term has passed
  * without a leader, the cap rises to 5 s. The first write under a new leader lowers it again.
  *
- * The longer timeouts apply only while no leader is known, so they do not delay the detection of a failed leader.
+ * The longer timeouts apply only while no leader is known, so they do not delay the detection of a failed
+ * leader.
  */
 export class DiskLatencyEstimator {
   readonly #toleratedMs: Millis;
@@ -154,7 +155,8 @@ export class DiskLatencyEstimator {
   }
 
   /**
-   * Returns by how many whole milliseconds the measured disk delay exceeds one heartbeat interval; 0 for a fast disk.
+   * Returns by how many whole milliseconds the measured disk delay exceeds one heartbeat interval; 0 for a
+   * fast disk.
    */
   excessLatencyMs(now: Millis): Millis {
     return Math.max(0, Math.floor(this.#decayedPeakMs(now) - this.#toleratedMs));

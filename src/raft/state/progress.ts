@@ -21,8 +21,9 @@ export interface WindowLimits {
  * - Probe: the leader searches for the index at which the logs match, and sends one append at a time.
  * - Replicate: the leader pipelines appends, up to the limits for unacknowledged messages and bytes.
  *
- * Invariant: matchIndex < nextIndex. In either state, if the entry at `nextIndex` is compacted, the peer needs a
- * snapshot and is sent no entries. Replication resumes once the peer acknowledges the last compacted index.
+ * Invariant: matchIndex < nextIndex. In either state, if the entry at `nextIndex` is compacted, the peer
+ * needs a snapshot and is sent no entries. Replication resumes once the peer acknowledges the last compacted
+ * index.
  */
 export class Progress {
   readonly id: MemberId;
@@ -33,7 +34,9 @@ export class Progress {
   #hasLogRegressed = false;
   #nextIndex: LogIndex;
   #window: InflightWindow;
-  /** True once the leader has sent the append that probes where the logs match. Used only in the probe state. */
+  /**
+   * True once the leader has sent the append that probes where the logs match. Used only in the probe state.
+   */
   #probed = false;
   /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
@@ -47,20 +50,23 @@ export class Progress {
   /** The shortest time between an append and its response in this term. */
   roundTripMs: Millis = Infinity;
   /**
-   * When the peer was last known to be alive. Responses to appends update this time, and so does data that is still
-   * flowing to or from the peer on a slow connection.
+   * When the peer was last known to be alive. Responses to appends update this time, and so does data that is
+   * still flowing to or from the peer on a slow connection.
    */
   contactAt: Millis;
   /**
-   * When `matchIndex` last increased. Used to detect data loss: in an append sent after this time, the peer must accept any
-   * `prevLog` index up to `matchIndex`.
+   * When `matchIndex` last increased. Used to detect data loss: in an append sent after this time, the peer
+   * must accept any `prevLog` index up to `matchIndex`.
    */
   matchedAt: Millis = -Infinity;
   /** When the leader last sent an append while no entries were in flight to this peer. */
   busySince: Millis = -Infinity;
   /** When the leader last sent this peer an append or a snapshot offer. */
   sentAt: Millis = -Infinity;
-  /** The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the peer. */
+  /**
+   * The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the
+   * peer.
+   */
   readSeq: ReadSeq = 0;
   readSeqSent: ReadSeq = 0;
   /**
@@ -69,17 +75,20 @@ export class Progress {
    */
   commitNotificationDueAt: Millis = Infinity;
   /**
-   * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as those
-   * entries commit.
+   * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as
+   * those entries commit.
    */
   awaitedIndex: LogIndex = 0;
-  /** The id of the pending storage read of entries for this peer, or null. `fetched` holds the entries once read. */
+  /**
+   * The id of the pending storage read of entries for this peer, or null. `fetched` holds the entries once
+   * read.
+   */
   fetch: number | null = null;
   fetched: readonly Entry[] | null = null;
 
   /**
-   * Treats the new peer as last heard at `now`. So the peer has a full election timeout to respond before CheckQuorum
-   * counts it as unreachable.
+   * Treats the new peer as last heard at `now`. So the peer has a full election timeout to respond before
+   * CheckQuorum counts it as unreachable.
    */
   constructor(id: MemberId, nextIndex: LogIndex, limits: WindowLimits, now: Millis) {
     this.id = id;
@@ -99,8 +108,8 @@ export class Progress {
   }
 
   /**
-   * The highest value that `matchIndex` ever had, even if the peer has lost data since. Only invariant checks use it, to
-   * verify that committed entries were durable on a quorum.
+   * The highest value that `matchIndex` ever had, even if the peer has lost data since. Only invariant checks
+   * use it, to verify that committed entries were durable on a quorum.
    */
   get maxMatchIndex(): LogIndex {
     return this.#maxMatchIndex;
@@ -117,8 +126,8 @@ export class Progress {
   }
 
   /**
-   * Estimates when the peer's newest response arrived: the send time of the acknowledged append plus the shortest round
-   * trip. The estimate is never later than the real arrival.
+   * Estimates when the peer's newest response arrived: the send time of the acknowledged append plus the
+   * shortest round trip. The estimate is never later than the real arrival.
    */
   get lastResponseAt(): Millis {
     return this.ackedSentAt === -Infinity ? -Infinity : this.ackedSentAt + this.roundTripMs;
@@ -180,14 +189,15 @@ export class Progress {
     }
     if (this.#matchIndex < this.#nextIndex) return;
     this.#nextIndex = this.#matchIndex + 1;
-    // `nextIndex` has just advanced past entries that the peer already has. Discard any entries that are being read from
-    // storage for this peer, because they start at the old `nextIndex`.
+    // `nextIndex` has just advanced past entries that the peer already has. Discard any entries that are
+    // being read from storage for this peer, because they start at the old `nextIndex`.
     this.fetch = null;
     this.fetched = null;
   }
 
   /**
-   * Marks the peer as having lost acknowledged entries. Its responses no longer count; it must rejoin as a new member.
+   * Marks the peer as having lost acknowledged entries. Its responses no longer count; it must rejoin as a
+   * new member.
    */
   markLogRegressed(): void {
     this.#hasLogRegressed = true;
@@ -195,9 +205,10 @@ export class Progress {
   }
 
   /**
-   * Whether the peer's rejection of an append is outdated and must be ignored. `prevLogIndex` is the index that the
-   * rejected append followed. In the probe state, every rejection is outdated except the response to the current probe.
-   * In the replicate state, a rejection is outdated if `prevLogIndex` is known to match, or is at or beyond `nextIndex`.
+   * Whether the peer's rejection of an append is outdated and must be ignored. `prevLogIndex` is the index
+   * that the rejected append followed. In the probe state, every rejection is outdated except the response to
+   * the current probe. In the replicate state, a rejection is outdated if `prevLogIndex` is known to match,
+   * or is at or beyond `nextIndex`.
    */
   isStaleRejection(prevLogIndex: LogIndex): boolean {
     if (this.#state === 'probe') return prevLogIndex !== this.#nextIndex - 1;
@@ -205,8 +216,8 @@ export class Progress {
   }
 
   /**
-   * Enters the probe state, in which the leader searches for the index at which the logs match. The next append starts
-   * at `nextIndex`, or at `matchIndex + 1` if that is higher.
+   * Enters the probe state, in which the leader searches for the index at which the logs match. The next
+   * append starts at `nextIndex`, or at `matchIndex + 1` if that is higher.
    */
   becomeProbe(nextIndex: LogIndex): void {
     this.#state = 'probe';
@@ -225,7 +236,10 @@ interface InflightAppend {
   readonly bytes: number;
 }
 
-/** Unacknowledged appends to one peer, bounded by number and bytes. An empty window admits an append of any size. */
+/**
+ * Unacknowledged appends to one peer, bounded by number and bytes. An empty window admits an append of any
+ * size.
+ */
 export class InflightWindow {
   readonly #maxMessages: number;
   readonly #maxBytes: number;

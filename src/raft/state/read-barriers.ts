@@ -6,7 +6,8 @@ interface ReadBarrier {
   readonly refs: RequestRef[];
   index: LogIndex;
   /**
-   * When the leader first asked peers to confirm its leadership in this ReadIndex round; null if it has not asked yet.
+   * When the leader first asked peers to confirm its leadership in this ReadIndex round; null if it has not
+   * asked yet.
    */
   sentAt: Millis | null;
 }
@@ -19,9 +20,10 @@ export interface ConfirmedRead {
 /**
  * Reads that wait until a quorum confirms the leader (ReadIndex, thesis §6.4).
  *
- * Reads that arrive between two `drain` calls share one read barrier: a sequence number that the leader sends with its
- * appends and that followers echo. The leader assigns the numbers, starting again in each term. If clients chose them,
- * a late response to an earlier round could confirm a retried read (as in etcd, issue 20418).
+ * Reads that arrive between two `drain` calls share one read barrier: a sequence number that the leader sends
+ * with its appends and that followers echo. The leader assigns the numbers, starting again in each term. If
+ * clients chose them, a late response to an earlier round could confirm a retried read (as in etcd, issue
+ * 20418).
  */
 export class ReadBarriers {
   readonly #barriers: ReadBarrier[] = [];
@@ -37,20 +39,26 @@ export class ReadBarriers {
   }
 
   /**
-   * Returns when the leader first asked peers to confirm the oldest pending read. Returns `now` if it has not asked
-   * yet, and Infinity if no read is pending.
+   * Returns when the leader first asked peers to confirm the oldest pending read. Returns `now` if it has not
+   * asked yet, and Infinity if no read is pending.
    */
   pendingSince(now: Millis): Millis {
     const oldest = this.#barriers[0];
     return oldest === undefined ? Infinity : (oldest.sentAt ?? now);
   }
 
-  /** Whether the newest read barrier (ReadIndex round) has not been sent yet, so that new reads can still share it. */
+  /**
+   * Whether the newest read barrier (ReadIndex round) has not been sent yet, so that new reads can still
+   * share it.
+   */
   get hasUnsent(): boolean {
     return this.#barriers.at(-1)?.sentAt === null;
   }
 
-  /** Adds a read. `index` is its read index: the current commit index, or the index of this term's no-op if higher. */
+  /**
+   * Adds a read. `index` is its read index: the current commit index, or the index of this term's no-op if
+   * higher.
+   */
   add(ref: RequestRef, index: LogIndex): void {
     const newest = this.#barriers[this.#barriers.length - 1];
     if (newest?.sentAt === null) {
@@ -63,8 +71,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Marks the newest read barrier (ReadIndex round) as sent. Later reads need a new barrier, because a read may rely
-   * only on a confirmation that was requested after the read began.
+   * Marks the newest read barrier (ReadIndex round) as sent. Later reads need a new barrier, because a read
+   * may rely only on a confirmation that was requested after the read began.
    */
   markSent(now: Millis): void {
     const newest = this.#barriers.at(-1);

@@ -4,9 +4,10 @@ import type { LogIndex } from '../contract/types.ts';
 import type { RaftState } from './raft-state.ts';
 
 /**
- * Stores entries received from another node. Skips entries that the log already has, and truncates the log only at the
- * first conflict. Always truncating after the append's `prevLog` would be wrong, because a delayed append would then
- * remove entries that a newer append had added. In the example, entries are written as index@term:
+ * Stores entries received from another node. Skips entries that the log already has, and truncates the log
+ * only at the first conflict. Always truncating after the append's `prevLog` would be wrong, because a
+ * delayed append would then remove entries that a newer append had added. In the example, entries are written
+ * as index@term:
  *
  *   log                  received entries     result
  *   1@1 2@1 3@1 4@1      2@1 3@1              no change; 4@1 stays

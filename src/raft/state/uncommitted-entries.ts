@@ -8,8 +8,8 @@ interface UncommittedBatch {
 }
 
 /**
- * Tracks the size and age of the entries that this leader has appended but not committed. Entries that were appended at
- * the same time share one record.
+ * Tracks the size and age of the entries that this leader has appended but not committed. Entries that were
+ * appended at the same time share one record.
  */
 export class UncommittedEntries {
   readonly #batches: UncommittedBatch[] = [];
@@ -25,14 +25,17 @@ export class UncommittedEntries {
   }
 
   /**
-   * Whether a proposal of `bytes` bytes fits within `maxBytes`. An empty backlog admits any size, so that a single
-   * large proposal is never rejected forever.
+   * Whether a proposal of `bytes` bytes fits within `maxBytes`. An empty backlog admits any size, so that a
+   * single large proposal is never rejected forever.
    */
   canAccept(bytes: number, maxBytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= maxBytes;
   }
 
-  /** Records entries appended up to index `last`. `bytes` is their payload size; 0 for a no-op or a membership. */
+  /**
+   * Records entries appended up to index `last`. `bytes` is their payload size; 0 for a no-op or a
+   * membership.
+   */
   add(last: LogIndex, bytes: number, now: Millis): void {
     this.#bytes += bytes;
     const newest = this.#batches[this.#batches.length - 1];

@@ -1,4 +1,7 @@
-/** Changes the users, roles, tokens and revocations (docs/operate/security.md), and tells a caller its permissions. */
+/**
+ * Changes the users, roles, tokens and revocations (docs/operate/security.md), and tells a caller its
+ * permissions.
+ */
 import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
@@ -28,8 +31,9 @@ function parseChanges(body: Buffer): readonly AccessChange[] {
 }
 
 /**
- * Applies the changes, all or none, and resolves with the new revision of the rules. `ifRevision` is the revision that
- * they must have before, or 0 for any. Rejects with ACCESS_CHANGE_REJECTED, whose `details.reason` says why.
+ * Applies the changes, all or none, and resolves with the new revision of the rules. `ifRevision` is the
+ * revision that they must have before, or 0 for any. Rejects with ACCESS_CHANGE_REJECTED, whose
+ * `details.reason` says why.
  */
 export async function changeAccess(
   client: KvClient,

@@ -6,9 +6,9 @@ import { backupLength, encodeBackup } from '../restore/backups/backup-file.ts';
 import type { AdminRequest, RouteHandler } from './handler.ts';
 
 /**
- * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only a few
- * snapshots can be open concurrently. The interval is long because progress is visible only in bursts: the kernel buffers
- * several megabytes at once, and accepts more only when the client has read most of them.
+ * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only
+ * a few snapshots can be open concurrently. The interval is long because progress is visible only in bursts:
+ * the kernel buffers several megabytes at once, and accepts more only when the client has read most of them.
  */
 const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
@@ -38,8 +38,8 @@ export interface BackupStream {
 }
 
 /**
- * Takes a snapshot and passes it to `save` in the format of a backup file. When `save` has succeeded, records the time
- * of the backup.
+ * Takes a snapshot and passes it to `save` in the format of a backup file. When `save` has succeeded, records
+ * the time of the backup.
  */
 export async function saveBackup(
   { admin, caller }: Pick<AdminRequest, 'admin' | 'caller'>,

@@ -1,6 +1,7 @@
 /**
- * Does for a request what its row says: checks the permission and the parameters, runs the handler here or on another node, and
- * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
+ * Does for a request what its row says: checks the permission and the parameters, runs the handler here or on
+ * another node, and writes the audit record. The node that the client has asked writes that record, because
+ * it knows the client's address.
  */
 import { formatQuery, parseQuery } from '../../admin/params.ts';
 import { isMutation, isRelayable, type Route } from '../../admin/route.ts';
@@ -50,8 +51,8 @@ export async function callRoute(
 }
 
 /**
- * Throws PERMISSION_DENIED if the caller lacks the route's permission. Logins and permissions to keys are not checked here: the
- * listener has checked the login, and the event loop checks the keys.
+ * Throws PERMISSION_DENIED if the caller lacks the route's permission. Logins and permissions to keys are not
+ * checked here: the listener has checked the login, and the event loop checks the keys.
  */
 export function requirePermission(
   route: Route,
@@ -81,7 +82,10 @@ export function createLeaderTasks(admin: NodeAdmin): LeaderTasks {
   };
 }
 
-/** Responds to a request that another node relays. It checks the permission again, because that node's rules may be old. */
+/**
+ * Responds to a request that another node relays. It checks the permission again, because that node's rules
+ * may be old.
+ */
 export async function reportToPeer(
   admin: NodeAdmin,
   { name, query }: RouteCall,
@@ -113,7 +117,9 @@ function leaderRouteOf({ name }: RouteCall): HandledRouteName {
   throw invalidArgumentError(`the leader does not accept forwarded "${name}" requests`);
 }
 
-/** `params` must come from the schemas of the same route. The compiler cannot see that for a name that varies. */
+/**
+ * `params` must come from the schemas of the same route. The compiler cannot see that for a name that varies.
+ */
 function handle(name: HandledRouteName, params: object, request: AdminRequest): unknown {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
   return HANDLERS[name](params as never, request);

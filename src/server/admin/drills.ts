@@ -1,6 +1,6 @@
 /**
- * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is allowed,
- * stores a record of it, and injects the fault.
+ * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is
+ * allowed, stores a record of it, and injects the fault.
  */
 
 import type { DrillRequest } from '../../admin/faults.ts';
@@ -15,8 +15,8 @@ import { writeToEventLog } from '../runtime/events/event-log.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
 
 /**
- * The minimum time between the starts of two drills (failover tests), even if the leader has changed in between. It is
- * longer than the injected fault plus an election.
+ * The minimum time between the starts of two drills (failover tests), even if the leader has changed in
+ * between. It is longer than the injected fault plus an election.
  */
 export const MIN_DRILL_INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 2_000;
@@ -32,7 +32,9 @@ export interface DrillTarget {
   readonly client: KvClient;
 }
 
-/** The part of a drill's record that the node writes before the fault. The client adds its measurements later. */
+/**
+ * The part of a drill's record that the node writes before the fault. The client adds its measurements later.
+ */
 export interface DrillDetails extends DrillRequest {
   /** The name of the node into which the fault is injected. */
   readonly node: string;
@@ -47,9 +49,9 @@ export interface StartedDrill extends DrillDetails {
 export class Drills {
   readonly #node: DrillTarget;
   /**
-   * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are rejected until
-   * then. Without this, a node that a drill has isolated could accept another drill, because it may still act as
-   * leader.
+   * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are
+   * rejected until then. Without this, a node that a drill has isolated could accept another drill, because
+   * it may still act as leader.
    */
   #faultEndsAt: Millis = 0;
 
@@ -70,8 +72,8 @@ export class Drills {
   }
 
   /**
-   * Checks that a drill is allowed and stores its record. The calling code must then respond to the operator's request, and
-   * call `injectFault` to inject the fault.
+   * Checks that a drill is allowed and stores its record. The calling code must then respond to the
+   * operator's request, and call `injectFault` to inject the fault.
    */
   async begin(request: DrillRequest): Promise<StartedDrill> {
     const faults = this.#requireAllowed();
@@ -82,8 +84,8 @@ export class Drills {
     if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS))) {
       throw drillRejectedError('another drill was started concurrently');
     }
-    // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
-    // the write may have been forwarded to a new leader.
+    // Check again that this node is the leader. The successful write of the drill's record does not prove
+    // that, because the write may have been forwarded to a new leader.
     this.#requireAllowed();
     return { ...details, atMs };
   }
@@ -120,7 +122,8 @@ export class Drills {
     });
     const date = faults.wallNow();
     const times = (this.#node.runtime()?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
-    // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
+    // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is
+    // wrong.
     const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));
     if (agoMs < MIN_DRILL_INTERVAL_MS) {
       const retryAfterMs = MIN_DRILL_INTERVAL_MS - agoMs;
@@ -145,8 +148,8 @@ function drillRejectedError(why: string, details: ErrorDetails = {}): QuorateErr
 // The conditions for making a leader fail on purpose.
 
 /**
- * A drill (a failover test) is rejected if a follower lags by more log entries than this. A healthy follower lags less,
- * even in a busy cluster.
+ * A drill (a failover test) is rejected if a follower lags by more log entries than this. A healthy follower
+ * lags less, even in a busy cluster.
  */
 const MAX_ENTRIES_BEHIND = 1_000;
 const MIN_VOTERS = 3;

@@ -1,4 +1,7 @@
-/** Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's record. */
+/**
+ * Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's
+ * record.
+ */
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';

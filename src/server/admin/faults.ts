@@ -1,6 +1,7 @@
 /**
- * Implements the faults that a drill (a failover test) injects. Each fault ends on its own after a set time, because
- * the client that requested it may have disconnected by then. Faults are available only if the setting `drills` is on.
+ * Implements the faults that a drill (a failover test) injects. Each fault ends on its own after a set time,
+ * because the client that requested it may have disconnected by then. Faults are available only if the
+ * setting `drills` is on.
  */
 import type { Clock, Millis } from '../../base/clock.ts';
 import type { DialedSocket, FrameSocket } from '../../transport/index.ts';
@@ -44,7 +45,9 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
   };
 }
 
-/** Blocks the event loop for `forMs`. It sleeps instead of spinning, so that other processes can use the CPU. */
+/**
+ * Blocks the event loop for `forMs`. It sleeps instead of spinning, so that other processes can use the CPU.
+ */
 function blockEventLoop(forMs: Millis): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
 }
@@ -87,8 +90,9 @@ class PeerGate {
   }
 
   /**
-   * Registers an outgoing peer connection. While a drill (a failover test) isolates this node, the connection is closed
-   * right after it has opened. Aborting the connection attempt instead would be reported as an error of the peer.
+   * Registers an outgoing peer connection. While a drill (a failover test) isolates this node, the connection
+   * is closed right after it has opened. Aborting the connection attempt instead would be reported as an
+   * error of the peer.
    */
   trackDialed(socket: DialedSocket, peer: string): DialedSocket {
     socket.on('open', () => void this.admit(socket, peer));

@@ -6,7 +6,10 @@ import type { AdminCaller, NodeAdmin } from './node-admin.ts';
 export interface AdminRequest {
   readonly admin: NodeAdmin;
   readonly caller: AdminCaller;
-  /** Reads and writes as the caller. The node's event loop checks the permissions, and writes the audit records. */
+  /**
+   * Reads and writes as the caller. The node's event loop checks the permissions, and writes the audit
+   * records.
+   */
   readonly client: KvClient;
   /** Rejects with REQUEST_TOO_LARGE if the body has more than `maxBytes`. */
   readonly body: (maxBytes: number) => Promise<Buffer>;

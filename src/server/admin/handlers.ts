@@ -73,7 +73,8 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
   },
 
   async init(params, { admin, caller, body, onHangUp }) {
-    // End the request with its connection. Otherwise a command that was interrupted could bootstrap a cluster later.
+    // End the request with its connection. Otherwise a command that was interrupted could bootstrap a cluster
+    // later.
     const hungUp = new AbortController();
     onHangUp(() => hungUp.abort());
     const record = { operation: 'init', target: admin.status().cluster };

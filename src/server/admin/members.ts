@@ -67,7 +67,10 @@ function parseChange(
   }
 }
 
-/** Responds when the placement is committed; the voters follow. A dry run responds with the voters that it would give. */
+/**
+ * Responds when the placement is committed; the voters follow. A dry run responds with the voters that it
+ * would give.
+ */
 export const handlePlacement: RouteHandler<'place'> = async (params, { admin, caller }) => {
   const { voters, leader = null, replaceAfterMs = null, clear, dryRun, timeoutMs } = params;
   if (clear && (dryRun || (voters ?? leader ?? replaceAfterMs) !== null)) {

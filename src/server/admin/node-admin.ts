@@ -87,7 +87,9 @@ interface ScrapeCache {
 
 /** What administration needs from the node. */
 export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
-  /** Returns the runtime; null until the node has joined its cluster, and while a snapshot is being installed. */
+  /**
+   * Returns the runtime; null until the node has joined its cluster, and while a snapshot is being installed.
+   */
   runtime(): (AdminRuntime & ReturnType<DrillTarget['runtime']>) | null;
   init(options: InitOptions): Promise<InitResult>;
   /** Carries out one step of `quorate recover`. */
@@ -97,7 +99,10 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** Throws while the node has no peers. */
   relay(): Pick<Relay, 'callRoute'>;
   readonly clock: Pick<HostClock, 'now' | 'schedule'>;
-  /** Resolves when the principal may parse or build a large body in one step. The time of that step is measured. */
+  /**
+   * Resolves when the principal may parse or build a large body in one step. The time of that step is
+   * measured.
+   */
   waitForLongStep(principal: Principal): Promise<void>;
   readonly connect: OpenConnection;
   status(): NodeStatus;
@@ -115,7 +120,9 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   hasState(): boolean;
   readonly audit?: AuditSink | undefined;
   readonly nextStart?: RestartReadinessChecker | undefined;
-  /** Returns the parts that count connections and their traffic. A part is null until the node has started it. */
+  /**
+   * Returns the parts that count connections and their traffic. A part is null until the node has started it.
+   */
   ports(): {
     readonly descriptors: { readonly stats: DescriptorStats } | null;
     readonly peers: { readonly traffic: readonly PeerTraffic[] } | null;
@@ -132,7 +139,10 @@ export class NodeAdmin {
   readonly backupJobs = new BackupJobs();
   readonly node: NodeAdminDeps;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
-  /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be rejected. */
+  /**
+   * Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be
+   * rejected.
+   */
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
@@ -170,8 +180,8 @@ export class NodeAdmin {
       this.audit(caller, { operation, target, outcome: 'applied' });
       return result;
     } catch (error) {
-      // Any error other than a QuorateError comes from the connection. The outcome is then unknown, because the client
-      // may have received part of the response.
+      // Any error other than a QuorateError comes from the connection. The outcome is then unknown, because
+      // the client may have received part of the response.
       const { code, outcome } = QuorateError.is(error)
         ? error
         : ({ code: 'ABORTED', outcome: 'unknown' } as const);
@@ -192,7 +202,10 @@ export class NodeAdmin {
     return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
   }
 
-  /** Throws PERMISSION_DENIED if the sender lacks the permission. `operation` names the request in the audit log. */
+  /**
+   * Throws PERMISSION_DENIED if the sender lacks the permission. `operation` names the request in the audit
+   * log.
+   */
   require(sender: AdminCaller, permission: AccessPermission, operation: string): void {
     const denial = this.node.access.check(sender, permission, operation);
     if (denial === null) return;
@@ -214,8 +227,9 @@ export class NodeAdmin {
   }
 
   /**
-   * Returns the status by which a probe checks readiness. A busy node often has committed entries that it has not applied
-   * yet. If it applies them soon, it is ready, and the status does not show those that were committed meanwhile.
+   * Returns the status by which a probe checks readiness. A busy node often has committed entries that it has
+   * not applied yet. If it applies them soon, it is ready, and the status does not show those that were
+   * committed meanwhile.
    */
   async statusForProbe(): Promise<NodeStatus> {
     const status = this.status();
@@ -293,7 +307,10 @@ export class NodeAdmin {
     return this.#scrapeCache;
   }
 
-  /** Each read or write of this client gets a connection of its own, and is abandoned if `response` closes first. */
+  /**
+   * Each read or write of this client gets a connection of its own, and is abandoned if `response` closes
+   * first.
+   */
   clientFor({ principal, credential, address }: AdminCaller, response?: EventEmitter): KvClient {
     const info = { principal, credential, address, protocol: 'http' } as const;
     const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
@@ -317,7 +334,8 @@ export class NodeAdmin {
   }
 
   /**
-   * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election timeout.
+   * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election
+   * timeout.
    */
   async transfer(to: string | null): Promise<TransferOutcome> {
     const runtime = this.#requireServingRuntime();
@@ -339,8 +357,8 @@ export class NodeAdmin {
   }
 
   /**
-   * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs
-   * a linearizable read; `timeoutMs` applies only to that read. The snapshot must be released.
+   * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it
+   * first performs a linearizable read; `timeoutMs` applies only to that read. The snapshot must be released.
    * With `local` it takes what this node has applied, which needs no majority.
    */
   async takeSnapshot(caller: AdminCaller, timeoutMs: number | 'local'): Promise<PinnedSnapshot> {
@@ -365,7 +383,10 @@ export class NodeAdmin {
     return await this.#requireRuntime().takeSnapshot(caller.principal);
   }
 
-  /** Resolves with rules that include every change that was acknowledged before the call. It checks no permission. */
+  /**
+   * Resolves with rules that include every change that was acknowledged before the call. It checks no
+   * permission.
+   */
   async readAccess({ principal }: AdminCaller, timeoutMs: number): Promise<AccessState> {
     await this.catchUp(timeoutMs);
     // One read barrier releases many callers, and each may go on to list thousands of names.
@@ -388,7 +409,10 @@ export class NodeAdmin {
     return (await this.ownClient.read({ ...READ_BARRIER, timeoutMs })).revision;
   }
 
-  /** Records that a client has received a complete snapshot. `everyMs` is the interval that the client has named. */
+  /**
+   * Records that a client has received a complete snapshot. `everyMs` is the interval that the client has
+   * named.
+   */
   async recordBackupTime(everyMs: number | null, archivesLog = false): Promise<void> {
     const { wallClock } = this.status();
     if (wallClock === null) return;
@@ -407,8 +431,8 @@ export class NodeAdmin {
   }
 
   /**
-   * Reads the applied entries after the index `after`, up to the one that reaches `maxBytes`. Rejects with COMPACTED or
-   * FUTURE_REVISION if that index is not in the log.
+   * Reads the applied entries after the index `after`, up to the one that reaches `maxBytes`. Rejects with
+   * COMPACTED or FUTURE_REVISION if that index is not in the log.
    */
   async readLog(caller: AdminCaller, after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
     this.require(caller, { permission: 'snapshot' }, 'log');
@@ -436,12 +460,15 @@ const MAX_TARGET_LENGTH = 100;
 const RECORD_TIMEOUT_MS = 10_000;
 const PROBE_TIMEOUT_MS = 2_000;
 const SCRAPE_CACHE_MS = 1_000;
-/** Monitoring systems scrape less often than this per `SCRAPE_CACHE_MS`, so only a scrape loop gets a repeated page. */
+/**
+ * Monitoring systems scrape less often than this per `SCRAPE_CACHE_MS`, so only a scrape loop gets a repeated
+ * page.
+ */
 const MAX_FRESH_ANONYMOUS_PAGES = 10;
 
 /**
- * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged before the
- * read was sent.
+ * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged
+ * before the read was sent.
  */
 export const READ_BARRIER = {
   level: 'linearizable',

@@ -50,10 +50,10 @@ export class JoinResponder {
   }
 
   /**
-   * Responds to a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
-   * members and the new node may not know the leader's address. An existing member sends a join request to announce its
-   * new address. That request is forwarded later by `Peers`, once this node has connected to the new
-   * address.
+   * Responds to a join request. A new node's request is also forwarded to all connected peers, because only
+   * the leader adds members and the new node may not know the leader's address. An existing member sends a
+   * join request to announce its new address. That request is forwarded later by `Peers`, once this node has
+   * connected to the new address.
    */
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
     const { directory, members, forks, links, runtime } = this.#parts;
@@ -80,8 +80,8 @@ export class JoinResponder {
   }
 
   /**
-   * Returns a rejection if a copy of a member has sent the request. Only the leader checks a follower, and a follower
-   * its leader, because a member without a leader asks all nodes.
+   * Returns a rejection if a copy of a member has sent the request. Only the leader checks a follower, and a
+   * follower its leader, because a member without a leader asks all nodes.
    */
   #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
     const { members, links, clock, runtime } = this.#parts;
@@ -98,7 +98,10 @@ export class JoinResponder {
     return { type: 'reject', code: 'WRONG_NODE', message };
   }
 
-  /** A removed node must give up its data, so an unverified peer that has this cluster's id and history is told so. */
+  /**
+   * A removed node must give up its data, so an unverified peer that has this cluster's id and history is
+   * told so.
+   */
   #respondToUnverified(request: JoinRequest): PeerMessage {
     const { directory, members, forks, links } = this.#parts;
     const { nodeId: name, clusterId, memberSince, outline } = request;

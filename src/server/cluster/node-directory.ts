@@ -8,8 +8,9 @@ import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { checkStandaloneDirectory } from './members/standalone.ts';
 
 /**
- * Opens the data directory and checks it against the settings. Rejects with the errors of `openDataDirectory`, and with
- * WRONG_CLUSTER, CONFIG_INVALID or INVALID_ARGUMENT. After a rejection the directory is closed.
+ * Opens the data directory and checks it against the settings. Rejects with the errors of
+ * `openDataDirectory`, and with WRONG_CLUSTER, CONFIG_INVALID or INVALID_ARGUMENT. After a rejection the
+ * directory is closed.
  */
 export async function openNodeDirectory(host: NodeHost, settings: NodeSettings): Promise<NodeDirectory> {
   const directory = await host.openDirectory(settings);
@@ -34,8 +35,8 @@ export function checkSettingsMatchDirectory(
 }
 
 /**
- * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would reject such a
- * node, and it would wait forever.
+ * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would
+ * reject such a node, and it would wait forever.
  */
 function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genesis): QuorateError | null {
   if (clusterName === genesis.clusterName) return null;
@@ -45,15 +46,15 @@ function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genes
 }
 
 /**
- * Checks that this node has an address for each of the cluster's first voters, from the `peers` setting or from the
- * data directory. Returns an error if an address is missing. Extra nodes in `peers` are allowed.
+ * Checks that this node has an address for each of the cluster's first voters, from the `peers` setting or
+ * from the data directory. Returns an error if an address is missing. Extra nodes in `peers` are allowed.
  */
 function checkPeerAddresses(
   { peers }: NodeSettings,
   { genesis, membership }: IdentityRecord,
 ): QuorateError | null {
-  // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists only after
-  // the first membership change.
+  // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists
+  // only after the first membership change.
   if (genesis === null || membership?.membership.roster !== undefined) return null;
   const given = peers.map(({ id }) => id);
   const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);

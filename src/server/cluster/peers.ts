@@ -42,8 +42,8 @@ import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
 import { Relay, type RelayDeps } from './relay.ts';
 
 /**
- * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
- * request is sent one to two such intervals after the leader was lost.
+ * How often a node without a leader asks the other nodes for the current membership, in election timeouts.
+ * The first request is sent one to two such intervals after the leader was lost.
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
@@ -51,19 +51,27 @@ export interface PeersDeps {
   /** Passes an event to the runtime. */
   post(event: LoopEvent): void;
   runtime(): ActiveRuntime | null;
-  /** Returns the Raft core, which also runs while `runtime` serves nothing; null while the log is not open. */
+  /**
+   * Returns the Raft core, which also runs while `runtime` serves nothing; null while the log is not open.
+   */
   raft(): Raft | null;
   /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
   bootstrapped(genesis: Genesis): void;
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
-  /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
+  /**
+   * Called when the cluster has permanently removed this node's data directory from the membership, or
+   * replaced it.
+   */
   replaced(reason: string): void;
   /** Called when this retired node must join its old cluster as a new member. */
   readonly returned: PeerPollerOptions['returns'];
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
-  /** Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node knows. */
+  /**
+   * Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node
+   * knows.
+   */
   superseded(recoveredCluster: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for unresponsive peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
@@ -90,11 +98,16 @@ export class Peers {
   readonly peerPoller: PeerPoller;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
-  /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
+  /**
+   * Each connected node by its name: its member id, which identifies its data directory, and its client
+   * address.
+   */
   readonly #connected = new Map<string, { readonly peer: MemberId; readonly client: string }>();
   /** The client address that each node had when it was last connected, by its name. */
   readonly lastClients: Map<string, string>;
-  /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
+  /**
+   * When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`.
+   */
   readonly #disconnectedAt = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
   readonly #linkFailures: Map<string, string | null>;
@@ -133,7 +146,8 @@ export class Peers {
       failed: (error) => effects.failed(error),
       explain: createDecisionLogger('debug', recentEvents.log),
     });
-    // After a restart during a partition, the consoles of the other side must still be able to read the status.
+    // After a restart during a partition, the consoles of the other side must still be able to read the
+    // status.
     for (const [id, client] of this.lastClients) {
       if (this.members.hasName(id)) recentEvents.consoleOrigins.addMember(id, client);
     }
@@ -294,8 +308,8 @@ export class Peers {
   }
 
   /**
-   * Accepts an incoming peer connection. `certified` is missing without TLS. A client's certificate may also allow
-   * `server auth`, so what the sender can do depends on its name:
+   * Accepts an incoming peer connection. `certified` is missing without TLS. A client's certificate may also
+   * allow `server auth`, so what the sender can do depends on its name:
    *
    *   a member, or invited                      everything
    *   a former node, or marked as a node's      its join requests get responses, but cannot stop this node and are not
@@ -313,8 +327,8 @@ export class Peers {
   }
 
   /**
-   * Sends a message to a member. Drops the message if the member is not connected. A node with the same name but
-   * another data directory is a different member, and does not get the message.
+   * Sends a message to a member. Drops the message if the member is not connected. A node with the same name
+   * but another data directory is a different member, and does not get the message.
    */
   send(peer: MemberId, message: PeerMessage): void {
     this.forks.sendOutlineIfChanged(peer);
@@ -345,9 +359,9 @@ export class Peers {
   }
 
   /**
-   * Handles a peer's confirmation that this node is a member. If this node has no genesis record (cluster id and first
-   * voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second case includes a new
-   * node that received the genesis record while it waited for the confirmation.
+   * Handles a peer's confirmation that this node is a member. If this node has no genesis record (cluster id
+   * and first voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second
+   * case includes a new node that received the genesis record while it waited for the confirmation.
    */
   #onAdmitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void {
     this.#rememberClients(clients.filter(({ id }) => !this.lastClients.has(id)));
@@ -392,7 +406,10 @@ export class Peers {
     };
   }
 
-  /** Returns the addresses of all former and present nodes, except for those of this node and the connected ones. */
+  /**
+   * Returns the addresses of all former and present nodes, except for those of this node and the connected
+   * ones.
+   */
   #formerPeers(settings: NodeSettings): readonly PeerEndpoint[] {
     const former = (this.#identity.genesis?.recoveryOrigin?.formerPeers ?? []).flatMap(({ id, address }) =>
       isAddress(address) ? { id, address: parseEndpoint(address) } : [],
@@ -489,7 +506,9 @@ export class Peers {
     this.#links.flush();
   }
 
-  /** Returns all other nodes if this node is not a member, or if its runtime has no leader; otherwise none. */
+  /**
+   * Returns all other nodes if this node is not a member, or if its runtime has no leader; otherwise none.
+   */
   #joinTargets(isMember: boolean): readonly PeerEndpoint[] {
     return !isMember || this.#effects.runtime()?.loop.view.hasReachableLeader === false
       ? this.members.others
@@ -513,11 +532,12 @@ export class Peers {
 
   #onLinkWarning(warning: LinkWarning): void {
     if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
-    // The other cluster may be the recovered cluster of this one, which only its response to a join request tells.
+    // The other cluster may be the recovered cluster of this one, which only its response to a join request
+    // tells.
     if (warning.code === 'WRONG_CLUSTER') this.#joinScheduler.requestNow();
     if (warning.code !== 'MEMBER_UNKNOWN') return this.#recentEvents.linkWarning(warning);
-    // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
-    // that, so no warning is logged.
+    // This node and the peer disagree about which incarnations are members. Fetching the current membership
+    // resolves that, so no warning is logged.
     this.#joinScheduler.requestNow();
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Fetches the reports of another node for a client that reaches only this one: the routes with the parameter `node`.
- * A request travels over an open peer connection, in the client's name, and is never passed on again. Unlike
- * `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are missing.
+ * Fetches the reports of another node for a client that reaches only this one: the routes with the parameter
+ * `node`. A request travels over an open peer connection, in the client's name, and is never passed on again.
+ * Unlike `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are
+ * missing.
  */
 
 import { Deferred } from '../../base/deferred.ts';
@@ -18,7 +19,9 @@ import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { errorToFailure, failureToError } from './members/leader-requests.ts';
 
-/** The most pending requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
+/**
+ * The most pending requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs.
+ */
 const MAX_OPEN_REQUESTS = 16;
 const TIMEOUT_MS = 2_000;
 
@@ -39,14 +42,19 @@ interface OpenRequest {
 
 export class Relay {
   readonly #node: RelayDeps;
-  /** By their ids. A request stays after its timeout, so that responses cannot pile up on a slow connection. */
+  /**
+   * By their ids. A request stays after its timeout, so that responses cannot pile up on a slow connection.
+   */
   readonly #open = new Map<string, OpenRequest>();
 
   constructor(node: RelayDeps) {
     this.#node = node;
   }
 
-  /** Resolves with the JSON of the response of the node `name`. Rejects with its error, UNAVAILABLE or OVERLOADED. */
+  /**
+   * Resolves with the JSON of the response of the node `name`. Rejects with its error, UNAVAILABLE or
+   * OVERLOADED.
+   */
   async callRoute(
     name: string,
     call: RouteCall,

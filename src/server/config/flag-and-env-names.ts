@@ -11,8 +11,9 @@ export function toEnvName(key: string): string {
 }
 
 /**
- * Returns true for a variable that Kubernetes injects into every pod for each Service in its namespace, or that Docker
- * injects for a link. A Service named quorate-standalone causes QUORATE_STANDALONE_PORT, for example.
+ * Returns true for a variable that Kubernetes injects into every pod for each Service in its namespace, or
+ * that Docker injects for a link. A Service named quorate-standalone causes QUORATE_STANDALONE_PORT, for
+ * example.
  */
 export function isServiceVariable(variable: string): boolean {
   return /_(?:SERVICE_HOST|PORT)$|_(?:SERVICE_PORT|PORT_\d+|ENV)_/u.test(variable);

@@ -39,8 +39,8 @@ function parseBounds(from: string, to: string): TextRange | null {
 }
 
 /**
- * Parses a key or lock name, which is a prefix if it ends with `*`. Only a prefix may be empty. Returns null if the
- * text is invalid.
+ * Parses a key or lock name, which is a prefix if it ends with `*`. Only a prefix may be empty. Returns null
+ * if the text is invalid.
  */
 export function parsePattern(text: string): { readonly key: Bytes; readonly isPrefix: boolean } | null {
   const [, name, star] = QUOTED.exec(text) ?? PLAIN.exec(text) ?? [];

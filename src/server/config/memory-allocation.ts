@@ -17,21 +17,26 @@ export const BASELINE_MEMORY_BYTES = 96 * MIB;
 const MIN_MEMORY_BYTES = 128 * MIB;
 const SMALL_VALUE_BYTES = 64 * 1_024;
 /**
- * If the size limit for values (`maxValueBytes`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many bytes of
- * memory. A value that is being written is in many buffers at once: for the client, the log, LevelDB and the peers.
+ * If the size limit for values (`maxValueBytes`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many
+ * bytes of memory. A value that is being written is in many buffers at once: for the client, the log, LevelDB
+ * and the peers.
  */
 const MEMORY_PER_VALUE_BYTE = 256;
 
 /**
- * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB with values
- * up to 64 KiB, and 496 MiB with the default of 1.5 MiB. Measured with 16 writing clients, followed by a restart
- * (test/process/node/small-memory.test.ts). Node.js 24 and 26 need the most: up to 300 MiB with values of 1 MiB.
+ * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB
+ * with values up to 64 KiB, and 496 MiB with the default of 1.5 MiB. Measured with 16 writing clients,
+ * followed by a restart (test/process/node/small-memory.test.ts). Node.js 24 and 26 need the most: up to
+ * 300 MiB with values of 1 MiB.
  */
 export function minMemoryFor(maxValueBytes: number): number {
   return MIN_MEMORY_BYTES + MEMORY_PER_VALUE_BYTE * Math.max(0, maxValueBytes - SMALL_VALUE_BYTES);
 }
 
-/** The minimum memory for open requests: enough for one request of the default maximum size and several others. */
+/**
+ * The minimum memory for open requests: enough for one request of the default maximum size and several
+ * others.
+ */
 const MIN_REQUESTS = 8 * MIB;
 
 /** How the memory of a node is divided. All fields are in bytes. */
@@ -41,8 +46,8 @@ export interface MemoryAllocation {
   /** The memory for requests that are not answered yet. */
   readonly requests: number;
   /**
-   * The minimum memory budget for current and historical values. Larger machines get a larger budget (memory.ts).
-   * Values that exceed the budget are moved to a scratch file on disk.
+   * The minimum memory budget for current and historical values. Larger machines get a larger budget
+   * (memory.ts). Values that exceed the budget are moved to a scratch file on disk.
    */
   readonly minValues: number;
   /** The memory for responses that clients have not read yet, and for their watches. */

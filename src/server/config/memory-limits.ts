@@ -19,9 +19,9 @@ const GIB = 1_024 * MIB;
  *   memory of the host or container   256 MiB   1 GiB    2 GiB     3 GiB or more
  *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
  *
- * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values used up to
- * 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/internals/bounds.md). Values get half
- * of the rest; the other half is for keys and the page cache.
+ * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values
+ * used up to 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet
+ * (docs/internals/bounds.md). Values get half of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(
@@ -31,8 +31,8 @@ export function memoryBudgetFor(memoryBytes: number): number {
 }
 
 /**
- * Returns the default limit for history: 40 MiB with 256 MiB of memory, and 232 MiB with 1 GiB. Any rate of writes
- * reaches it in the end, and a history of small values is all in memory.
+ * Returns the default limit for history: 40 MiB with 256 MiB of memory, and 232 MiB with 1 GiB. Any rate of
+ * writes reaches it in the end, and a history of small values is all in memory.
  */
 export function historyBytesFor(memoryBytes: number): number {
   return Math.min(

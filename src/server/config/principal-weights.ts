@@ -6,8 +6,9 @@ import { addressPrincipal, isPrincipal } from '../../wire/names/principals.ts';
 import { integer, type SettingKind } from './setting-kinds.ts';
 
 /**
- * Parses a principal's weight (its relative share of the node's capacity), from 1 to 1000. Higher weights are not
- * needed: a principal of weight 1000 already gets 99.9 % of the capacity when it competes with a principal of weight 1.
+ * Parses a principal's weight (its relative share of the node's capacity), from 1 to 1000. Higher weights are
+ * not needed: a principal of weight 1000 already gets 99.9 % of the capacity when it competes with a
+ * principal of weight 1.
  */
 const weight = integer('count', 1, 1_000);
 const RULE =
@@ -45,7 +46,8 @@ function splitWeightPairs(raw: unknown): readonly (readonly [text?: string, numb
 }
 
 /**
- * Parses the name of a principal, and normalizes an IP address in it. Returns null if the text does not name a client.
+ * Parses the name of a principal, and normalizes an IP address in it. Returns null if the text does not name
+ * a client.
  */
 export function parsePrincipal(text = ''): ClientPrincipal | null {
   const [, address, network] = /^address:(.*?)(\/64)?$/u.exec(text) ?? [];

@@ -1,5 +1,6 @@
 /**
- * Resolves the settings of a node: fills in defaults, validates each value, and checks that the values are consistent.
+ * Resolves the settings of a node: fills in defaults, validates each value, and checks that the values are
+ * consistent.
  */
 import { readFile } from 'node:fs/promises';
 
@@ -20,10 +21,15 @@ import { UserSettings } from './sources.ts';
 
 const STANDALONE_ID = 'n1';
 const STANDALONE_CLUSTER = 'standalone';
-/** Lists of members and restores need a peer address for every node. A standalone node does not listen on it. */
+/**
+ * Lists of members and restores need a peer address for every node. A standalone node does not listen on it.
+ */
 const STANDALONE_PEER: HostPort = { host: '127.0.0.1', port: 7401 };
 
-/** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
+/**
+ * Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed
+ * range.
+ */
 export function resolveSettings(input: SettingsInput): NodeSettings {
   const given = new UserSettings(input);
   const id = given.require('standalone')
@@ -83,8 +89,8 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
 }
 
 /**
- * Reads the configuration file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, empty or cut off, because
- * another program may still be writing it. Rejects with CONFIG_INVALID for other syntax errors.
+ * Reads the configuration file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, empty or cut off,
+ * because another program may still be writing it. Rejects with CONFIG_INVALID for other syntax errors.
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
@@ -121,7 +127,8 @@ function isTruncatedJson(text: string): boolean {
 }
 
 /**
- * Returns `:LINE` for a JSON syntax error, or '' if the line is unknown. Node 20 reports at most a character offset.
+ * Returns `:LINE` for a JSON syntax error, or '' if the line is unknown. Node 20 reports at most a character
+ * offset.
  */
 function errorLineSuffix(text: string, why: string): string {
   const position = /at position (\d+)/u.exec(why)?.[1];
@@ -139,8 +146,8 @@ function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {
 }
 
 /**
- * Returns the client address to advertise. A wildcard host such as 0.0.0.0 cannot be dialed, so it is replaced with
- * the host of this node's peer address.
+ * Returns the client address to advertise. A wildcard host such as 0.0.0.0 cannot be dialed, so it is
+ * replaced with the host of this node's peer address.
  */
 function advertisedAddress(listen: HostPort, own: HostPort): HostPort {
   return listen.host === '0.0.0.0' || listen.host === '::' ? { host: own.host, port: listen.port } : listen;
@@ -176,14 +183,15 @@ function checkConsistency(settings: NodeSettings): void {
     );
   }
   rejectSharedPorts(settings);
-  // The election timeout must span at least three heartbeats, so that one lost heartbeat does not cause an election.
+  // The election timeout must span at least three heartbeats, so that one lost heartbeat does not cause an
+  // election.
   if (minMs < 3 * heartbeatMs) {
     throw configError(
       `minElectionTimeoutMs is ${minMs} with heartbeatMs ${heartbeatMs}; allowed: 3 heartbeats (${3 * heartbeatMs}) or more`,
     );
   }
-  // Nodes choose a random election timeout between the two bounds. If the range were too narrow, several nodes would
-  // become candidates at the same time again and again.
+  // Nodes choose a random election timeout between the two bounds. If the range were too narrow, several
+  // nodes would become candidates at the same time again and again.
   if (maxMs < minMs + heartbeatMs) {
     throw configError(
       `maxElectionTimeoutMs is ${maxMs} with minElectionTimeoutMs ${minMs}; ` +
@@ -195,8 +203,8 @@ function checkConsistency(settings: NodeSettings): void {
       `maxRequestBytes is ${limits.maxRequestBytes}; allowed: maxValueBytes (${limits.maxValueBytes}) or more`,
     );
   }
-  // The largest request must fit into the memory for requests. Otherwise the node would always reject it, or disconnect
-  // the client before the request has arrived completely.
+  // The largest request must fit into the memory for requests. Otherwise the node would always reject it, or
+  // disconnect the client before the request has arrived completely.
   const most = Math.min(
     computeMemoryAllocation(settings.memoryBytes).requests,
     memory.maxUnsentBytes(limits),
@@ -225,7 +233,10 @@ function rejectSharedPorts(settings: NodeSettings): void {
   }
 }
 
-/** Throws CONFIG_INVALID if a port listens beyond loopback and `insecure` is not set. Call it only if TLS is off. */
+/**
+ * Throws CONFIG_INVALID if a port listens beyond loopback and `insecure` is not set. Call it only if TLS is
+ * off.
+ */
 export function rejectExposedPorts({
   insecure,
   clientListen,
@@ -249,7 +260,10 @@ function configError(message: string, hint?: string): QuorateError {
   return new QuorateError('CONFIG_INVALID', message, hint === undefined ? {} : { details: { hint } });
 }
 
-/** An operator who sets any limit expects history up to that limit, so the default soft limit no longer applies. */
+/**
+ * An operator who sets any limit expects history up to that limit, so the default soft limit no longer
+ * applies.
+ */
 function resolveHistory(given: UserSettings, memoryBytes: number): NodeSettings['history'] {
   const ms = given.get('historyRetentionMs');
   const revisions = given.get('historyRetentionRevisions');

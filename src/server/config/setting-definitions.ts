@@ -1,6 +1,6 @@
 /**
- * Every setting of a node: its type with range and unit, its default, and the reason for that. Flags, variables,
- * configuration keys, types, help and `config print` are all generated from this table.
+ * Every setting of a node: its type with range and unit, its default, and the reason for that. Flags,
+ * variables, configuration keys, types, help and `config print` are all generated from this table.
  *
  *   key            flag                variable                 configuration file
  *   heartbeatMs    --heartbeat-ms 50   QUORATE_HEARTBEAT_MS=50  "heartbeatMs": 50
@@ -116,8 +116,8 @@ const TABLE = {
     fallback: { type: 'value', value: false },
   },
   /**
-   * Address to listen on for clients and HTTP, as `HOST:PORT`. Port 0 picks a free port. An address other than loopback
-   * requires `tls` or `insecure`.
+   * Address to listen on for clients and HTTP, as `HOST:PORT`. Port 0 picks a free port. An address other
+   * than loopback requires `tls` or `insecure`.
    *
    * @defaultValue `'127.0.0.1:7400'`
    */
@@ -165,7 +165,8 @@ const TABLE = {
     fallback: { type: 'derived', from: 'none: only the client port serves them' },
   },
   /**
-   * Allows non-loopback addresses without TLS. Anyone who can reach the ports then has full read and write access.
+   * Allows non-loopback addresses without TLS. Anyone who can reach the ports then has full read and write
+   * access.
    *
    * @defaultValue `false`
    */
@@ -271,7 +272,8 @@ const TABLE = {
     fallback: { type: 'value', value: 50 },
   },
   /**
-   * Lower bound of the random election timeout, in milliseconds (50 ms to 1 min). Must be at least three heartbeats.
+   * Lower bound of the random election timeout, in milliseconds (50 ms to 1 min). Must be at least three
+   * heartbeats.
    *
    * @defaultValue `300`
    */
@@ -296,7 +298,8 @@ const TABLE = {
     fallback: { type: 'derived', from: 'twice --min-election-timeout-ms' },
   },
   /**
-   * Interval between progress notifications on idle etcd watches that request them, in milliseconds (100 ms to 1 day).
+   * Interval between progress notifications on idle etcd watches that request them, in milliseconds (100 ms
+   * to 1 day).
    *
    * @defaultValue `5000`
    */
@@ -459,10 +462,11 @@ const TABLE = {
     fallback: { type: 'value', value: 256 * MIB },
   },
   /**
-   * Memory limit for current and historical values, in bytes (0 to 1 TiB). Further values spill to a scratch file. 0
-   * keeps all values in memory.
+   * Memory limit for current and historical values, in bytes (0 to 1 TiB). Further values spill to a scratch
+   * file. 0 keeps all values in memory.
    *
-   * @defaultValue 64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more
+   * @defaultValue 64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or
+   *   more
    */
   memoryBudgetBytes: {
     kind: kinds.integer('bytes', 0, 1_024 * GIB),
@@ -476,11 +480,11 @@ const TABLE = {
     },
   },
   /**
-   * Memory limit for watches, partially received requests, open etcd calls and buffered responses, in bytes (1 MiB to 1
-   * TiB).
+   * Memory limit for watches, partially received requests, open etcd calls and buffered responses, in bytes
+   * (1 MiB to 1 TiB).
    *
-   * @defaultValue 204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more;
-   *   capped at the Node.js heap limit
+   * @defaultValue 204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB
+   *   or more; capped at the Node.js heap limit
    */
   clientMemoryBytes: {
     kind: kinds.integer('bytes', MIB, 1_024 * GIB),
@@ -494,7 +498,8 @@ const TABLE = {
     },
   },
   /**
-   * Age at which old revisions are compacted, even if the history is small, in milliseconds (10 s to 30 days).
+   * Age at which old revisions are compacted, even if the history is small, in milliseconds (10 s to 30
+   * days).
    *
    * @defaultValue no limit
    */

@@ -1,6 +1,6 @@
 /**
- * The types of settings. Each parses a value from a flag or variable (text) or from a configuration file (JSON), and
- * returns the value or the rule that it violates.
+ * The types of settings. Each parses a value from a flag or variable (text) or from a configuration file
+ * (JSON), and returns the value or the rule that it violates.
  */
 import { isIP } from 'node:net';
 
@@ -49,7 +49,10 @@ export const name: SettingKind<string> = {
   show: (value) => value,
 };
 
-/** The path of a directory. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to the path. */
+/**
+ * The path of a directory. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to
+ * the path.
+ */
 export const dir: SettingKind<string> = {
   metavar: 'DIR',
   parse: (raw) =>
@@ -129,7 +132,8 @@ function parseAddress(text: string): HostPort | null {
   const port = Number(digits);
   if (host === undefined || port > 65_535) return null;
   if (bracketed !== undefined && isIP(bracketed) !== 6) return null;
-  // A host of only digits and dots must be a valid IPv4 address, so that 127.0.0.300 does not pass as a host name.
+  // A host of only digits and dots must be a valid IPv4 address, so that 127.0.0.300 does not pass as a host
+  // name.
   if (/^[\d.]+$/.test(host) && isIP(host) !== 4) return null;
   return { host, port };
 }
@@ -153,8 +157,8 @@ export const peers: SettingKind<readonly PeerAddress[]> = {
 };
 
 /**
- * Removes duplicate pairs of id and address. Duplicates occur in Kubernetes, where each node appends itself to a shared
- * list of peers that may already contain it.
+ * Removes duplicate pairs of id and address. Duplicates occur in Kubernetes, where each node appends itself
+ * to a shared list of peers that may already contain it.
  */
 function withoutDuplicates<T>(pairs: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
   return pairs.filter(

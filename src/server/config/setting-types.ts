@@ -16,7 +16,8 @@ export type SettingDefault<T> =
   | { readonly type: 'required' };
 
 /**
- * A setting with its value type erased, so that all settings fit in one list. It can still be validated and printed.
+ * A setting with its value type erased, so that all settings fit in one list. It can still be validated and
+ * printed.
  */
 export interface SettingRow extends Pick<Setting<unknown>, 'group' | 'about'> {
   readonly key: string;

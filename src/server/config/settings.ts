@@ -57,11 +57,13 @@ export interface NodeSettings extends Pick<SettingValues, PlainKey> {
   readonly maxElectionTimeoutMs: number;
   readonly limits: NodeLimits;
   /**
-   * The memory that this process may use, in bytes: the machine's memory, or the container's limit if that is lower.
-   * Infinity means no limit.
+   * The memory that this process may use, in bytes: the machine's memory, or the container's limit if that is
+   * lower. Infinity means no limit.
    */
   readonly memoryBytes: number;
-  /** The memory for stored values, in bytes; a part of `memoryBytes`. Further values move to a temporary file. */
+  /**
+   * The memory for stored values, in bytes; a part of `memoryBytes`. Further values move to a temporary file.
+   */
   readonly memoryBudgetBytes: number;
   readonly history: HistoryRetention;
 }

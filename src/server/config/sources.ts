@@ -1,6 +1,6 @@
 /**
- * Finds the value of each setting. A flag takes precedence over a variable, then the configuration file, then the
- * default. Unknown keys are errors, because a misspelled setting must not be ignored.
+ * Finds the value of each setting. A flag takes precedence over a variable, then the configuration file, then
+ * the default. Unknown keys are errors, because a misspelled setting must not be ignored.
  */
 import { inspect } from 'node:util';
 
@@ -25,7 +25,9 @@ export interface SettingsInput {
   readonly file?: SettingsFile | null;
   /** The settings that a program has passed to a function, such as `startNode`. */
   readonly options?: SettingsOptions;
-  /** The machine's memory, or the container's limit if that is lower. If omitted, memory counts as unlimited. */
+  /**
+   * The machine's memory, or the container's limit if that is lower. If omitted, memory counts as unlimited.
+   */
   readonly memoryBytes?: number;
   /** The limit of V8's heap. If omitted, it counts as unlimited. */
   readonly heapBytes?: number;
@@ -97,7 +99,10 @@ export class UserSettings {
     }
   }
 
-  /** Adds the settings of a configuration file. Keys that begin with `//` are skipped: they stand in for comments. */
+  /**
+   * Adds the settings of a configuration file. Keys that begin with `//` are skipped: they stand in for
+   * comments.
+   */
   #addFile({ path, content }: SettingsFile): void {
     if (typeof content !== 'object' || content === null || Array.isArray(content)) {
       throw new QuorateError('CONFIG_INVALID', `${path} is not a JSON object of settings`);
@@ -112,9 +117,9 @@ export class UserSettings {
   }
 
   /**
-   * Adds the settings from environment variables. An empty variable counts as not set, because container definitions
-   * often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a misspelled setting.
-   * Others are ignored, because scripts and platforms use the prefix too.
+   * Adds the settings from environment variables. An empty variable counts as not set, because container
+   * definitions often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a
+   * misspelled setting. Others are ignored, because scripts and platforms use the prefix too.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const key of SETTING_KEYS) {
@@ -141,8 +146,8 @@ export class UserSettings {
   }
 
   /**
-   * Returns the validated value that the user gave for the setting. If the user gave none, returns the setting's fixed
-   * default, or undefined if it has no fixed default.
+   * Returns the validated value that the user gave for the setting. If the user gave none, returns the
+   * setting's fixed default, or undefined if it has no fixed default.
    */
   get<K extends SettingKey>(key: K): SettingTypes[K] | undefined {
     const setting: Setting<SettingTypes[K]> = SETTINGS_BY_KEY[key];
@@ -153,7 +158,9 @@ export class UserSettings {
     throw invalidValueError(key, given, parsed.rule);
   }
 
-  /** Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither. */
+  /**
+   * Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither.
+   */
   require<K extends SettingKey>(key: K, flagAdvice = ''): SettingTypes[K] {
     const value = this.get(key);
     if (value !== undefined) return value;
@@ -188,8 +195,8 @@ function formatDefault(fallback: SettingRow['fallback']): string | null {
 }
 
 /**
- * Returns true for a QUORATE_ variable that is not a node setting: it belongs to another command, or Kubernetes creates
- * it for a Service.
+ * Returns true for a QUORATE_ variable that is not a node setting: it belongs to another command, or
+ * Kubernetes creates it for a Service.
  */
 function isUnrelatedVariable(variable: string): boolean {
   return (
@@ -221,7 +228,10 @@ function quote(key: string): string {
   return `"${key}"`;
 }
 
-/** Reduces a name with a unit to its first word and the unit, so that `HISTORY_MAX_MS` matches `HISTORY_RETENTION_MS`. */
+/**
+ * Reduces a name with a unit to its first word and the unit, so that `HISTORY_MAX_MS` matches
+ * `HISTORY_RETENTION_MS`.
+ */
 function outlineOf(name: string): string {
   return name.replace(/_.*_(MS|BYTES)$/u, '_$1');
 }

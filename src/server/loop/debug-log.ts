@@ -1,4 +1,6 @@
-/** Texts for `--log-level debug` and `trace`: single messages and memberships. Keys and values are left out. */
+/**
+ * Texts for `--log-level debug` and `trace`: single messages and memberships. Keys and values are left out.
+ */
 import type { ApiResponse } from '../../api/connection.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
@@ -34,8 +36,8 @@ export function traceResponse(trace: DecisionLogger, connection: ConnectionId, {
 }
 
 /**
- * Describes a membership for a log message. Each member is shown as its name plus the first digits of its data
- * directory's random id (the incarnation), as in `n3#5f0c`.
+ * Describes a membership for a log message. Each member is shown as its name plus the first digits of its
+ * data directory's random id (the incarnation), as in `n3#5f0c`.
  */
 export function describeMembers({ membership, index, isCommitted }: EffectiveMembership): string {
   const { voters, outgoing, learners } = membership;

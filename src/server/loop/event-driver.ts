@@ -1,7 +1,7 @@
 /**
- * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the time at
- * which the loop must run next. A timer wakes the loop at that time. Nearly every call postpones that time. To avoid
- * resetting the timer so often, the driver lets it fire early and only then sets it again.
+ * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the
+ * time at which the loop must run next. A timer wakes the loop at that time. Nearly every call postpones that
+ * time. To avoid resetting the timer so often, the driver lets it fire early and only then sets it again.
  * If the loop runs late, the driver first tells it that the process was paused.
  */
 import type { Cancel, Millis } from '../../base/clock.ts';
@@ -31,8 +31,8 @@ export class EventDriver {
   readonly #pauses = new PauseDetector();
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /**
-   * When the wake-up timer will fire; infinite if it is not set. The timer may fire before `#wakeAt`, the time that the
-   * loop requested.
+   * When the wake-up timer will fire; infinite if it is not set. The timer may fire before `#wakeAt`, the
+   * time that the loop requested.
    */
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #cancelTimer: Cancel = () => {};
@@ -72,7 +72,9 @@ export class EventDriver {
     this.#cancelTurn?.();
   }
 
-  /** Returns the time for the next call of the loop, after it has told the loop of any pause up to that time. */
+  /**
+   * Returns the time for the next call of the loop, after it has told the loop of any pause up to that time.
+   */
   #reportPauseAndGetTime(): Millis {
     const now = this.#clock.now();
     const forMs = this.#pauses.takePauseMs(now);

@@ -1,6 +1,6 @@
 /**
- * Stops a node without failed requests. Clients are told to use other nodes, leadership is transferred, and open
- * requests are completed before the connections close (Raft dissertation, section 3.10).
+ * Stops a node without failed requests. Clients are told to use other nodes, leadership is transferred, and
+ * open requests are completed before the connections close (Raft dissertation, section 3.10).
  */
 import type { Millis } from '../../base/clock.ts';
 import type { RaftResult } from '../../raft/contract/io.ts';
@@ -13,21 +13,21 @@ import type { TransferRequests } from './leader/transfer-requests.ts';
 /** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */
 const GRACE_MS = 3_000;
 /**
- * How long the node keeps running after it has transferred leadership. Followers that do not know the new leader yet
- * still forward writes to this node. They need an explicit rejection to retry those writes safely.
+ * How long the node keeps running after it has transferred leadership. Followers that do not know the new
+ * leader yet still forward writes to this node. They need an explicit rejection to retry those writes safely.
  */
 const LINGER_MS = 100;
 /**
- * The shortest interval between two leadership transfers. A stopping node repeats the transfer if the first one failed
- * or the node was elected again.
+ * The shortest interval between two leadership transfers. A stopping node repeats the transfer if the first
+ * one failed or the node was elected again.
  */
 const TRANSFER_INTERVAL_MS = 100;
 
 type ShutdownPhase = 'transferring' | 'draining' | 'stopped';
 
 /**
- * The request id (`ref`) of the leadership transfers that a stopping node starts. It must differ from the ids in
- * space/pressure-tracker.ts and leader/transfer-requests.ts.
+ * The request id (`ref`) of the leadership transfers that a stopping node starts. It must differ from the ids
+ * in space/pressure-tracker.ts and leader/transfer-requests.ts.
  */
 const TRANSFER_REF = 0;
 
@@ -44,7 +44,10 @@ export class GracefulShutdown {
   readonly #timer: Timer;
   readonly #deadline: Millis;
   #phase: ShutdownPhase = 'transferring';
-  /** The node keeps running until this time, because followers may still forward requests to their former leader. */
+  /**
+   * The node keeps running until this time, because followers may still forward requests to their former
+   * leader.
+   */
   #lingerUntil: Millis = 0;
   #isTransferring = false;
   #nextTransferAt: Millis = 0;
@@ -74,7 +77,9 @@ export class GracefulShutdown {
     transfers.transferTo(transfers.successor(now), TRANSFER_REF, now);
   }
 
-  /** Handles the end of a leadership transfer. Even if the transfer has failed, tells clients to disconnect. */
+  /**
+   * Handles the end of a leadership transfer. Even if the transfer has failed, tells clients to disconnect.
+   */
   onTransferEnded({ ref, ok }: Extract<RaftResult, { type: 'transferred' }>, now: Millis): void {
     if (ref !== TRANSFER_REF) return;
     this.#isTransferring = false;

@@ -4,12 +4,12 @@
  *   loop.step(event, now)    accepts one event
  *   loop.turn(now)           drains the Raft core, then writes, sends, applies and responds; returns when to run again
  *
- * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
- * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
- * `LoopDeps`, and the result arrives as an event.
+ * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and
+ * syncs are batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk
+ * write, through `LoopDeps`, and the result arrives as an event.
  *
- * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components run only
- * for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
+ * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components
+ * run only for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
  * (scheduling/scheduler.ts) for what they must do later.
  */
 import type { Millis } from '../../base/clock.ts';
@@ -53,7 +53,10 @@ import { Applier } from './writes/applier.ts';
 import type { WriteResponses } from './writes/write-batches.ts';
 import { WritePath } from './writes/write-path.ts';
 
-/** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
+/**
+ * The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other
+ * work.
+ */
 const MAX_ROUNDS = 8;
 
 interface NodeLoopParts {
@@ -247,8 +250,9 @@ export class NodeLoop {
   }
 
   /**
-   * The access rules; null until the node has replayed what it knew to be committed, and the entry that made it a member.
-   * Before that, its state could have the cluster's data but not the rules that protect it, so it must serve no client.
+   * The access rules; null until the node has replayed what it knew to be committed, and the entry that made
+   * it a member. Before that, its state could have the cluster's data but not the rules that protect it, so
+   * it must serve no client.
    */
   get access(): AccessState | null {
     if (this.#hasState) return this.#machine.access;
@@ -295,7 +299,10 @@ export class NodeLoop {
     return this.#applier.replayMs;
   }
 
-  /** Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not known yet. */
+  /**
+   * Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not
+   * known yet.
+   */
   stalenessMs(now: Millis): Millis | null {
     return this.#reads.bounded.measuredAgeMs(now);
   }
@@ -313,7 +320,9 @@ export class NodeLoop {
     return this.#reads.oldestRequestAt;
   }
 
-  /** The number of proposals that are not in the log yet, and of reads that wait for entries to be applied. */
+  /**
+   * The number of proposals that are not in the log yet, and of reads that wait for entries to be applied.
+   */
   get pendingCount(): number {
     return this.#writes.pendingCount + this.#reads.pendingCount;
   }
@@ -381,15 +390,17 @@ export class NodeLoop {
     }
   }
 
-  /** Called when the loop has stopped permanently. Writes the audit records of writes that are still pending. */
+  /**
+   * Called when the loop has stopped permanently. Writes the audit records of writes that are still pending.
+   */
   onHalted(): void {
     this.#deps.scheduler.dropLoopTasks();
     this.clients.onHalted();
   }
 
   /**
-   * Runs one event-loop turn: persists, sends, applies and responds to whatever is ready. Returns the time by which it must
-   * be called again.
+   * Runs one event-loop turn: persists, sends, applies and responds to whatever is ready. Returns the time by
+   * which it must be called again.
    */
   turn(now: Millis): Millis {
     const { scheduler } = this.#deps;
@@ -422,8 +433,8 @@ export class NodeLoop {
   }
 
   /**
-   * Passes the new writes and reads to the Raft core, and handles its output. That may release more writes and reads,
-   * for example after a change of leader.
+   * Passes the new writes and reads to the Raft core, and handles its output. That may release more writes
+   * and reads, for example after a change of leader.
    */
   #drainRaft(now: Millis): void {
     for (let round = 0; ; round += 1) {
@@ -443,7 +454,8 @@ export class NodeLoop {
   #handleRaftOutput(output: RaftOutput, now: Millis): void {
     this.#tap?.drained(output);
     if (output.members !== null) this.#membersChanged(output.members, now);
-    // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
+    // The leader sends its entries before its own sync, so that the network and the disk work at the same
+    // time.
     for (const message of output.messages) this.#deps.peers.send(message.to, { type: 'raft', message });
     if (output.persist !== null) {
       this.#clock.recordLogWrite(output.persist);
@@ -467,7 +479,9 @@ export class NodeLoop {
     if (this.clients.members.applyMembership(members)) this.clients.publishTopology();
   }
 
-  /** A node applies an entry only after its own sync, so clients of a degraded node should use another one. */
+  /**
+   * A node applies an entry only after its own sync, so clients of a degraded node should use another one.
+   */
   #diskHealthChanged(): void {
     this.clients.members.isDiskDegraded = this.#raft.isDiskDegraded;
     this.clients.publishTopology();

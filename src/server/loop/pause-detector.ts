@@ -1,12 +1,15 @@
 import type { Millis } from '../../base/clock.ts';
 
-/** The shortest delay that counts as a pause. Timers are often a few milliseconds late on a healthy machine. */
+/**
+ * The shortest delay that counts as a pause. Timers are often a few milliseconds late on a healthy machine.
+ */
 const MIN_PAUSE_MS = 10;
 
 /**
- * Detects that this process was paused, for example by SIGSTOP, a long garbage collection, an overloaded machine or its
- * own work. The event driver asks it before each event and each turn, and posts a `paused` event first.
- * So each part of the loop knows of a pause before it checks its timeouts. Each has its own threshold:
+ * Detects that this process was paused, for example by SIGSTOP, a long garbage collection, an overloaded
+ * machine or its own work. The event driver asks it before each event and each turn, and posts a `paused`
+ * event first. So each part of the loop knows of a pause before it checks its timeouts. Each has its own
+ * threshold:
  *
  *   part               a pause of at least     makes it
  *   bounded reads      10 ms                   wait one turn before it rejects a read as too stale
@@ -25,8 +28,8 @@ export class PauseDetector {
   }
 
   /**
-   * Returns the length of the pause that ends now; 0 if there was none. No time is returned twice. Shorter delays add
-   * up until the next turn, because many small events can delay a turn as much as one pause.
+   * Returns the length of the pause that ends now; 0 if there was none. No time is returned twice. Shorter
+   * delays add up until the next turn, because many small events can delay a turn as much as one pause.
    */
   takePauseMs(now: Millis): Millis {
     const lateMs = now - this.#dueAt;

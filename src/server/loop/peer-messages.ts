@@ -38,8 +38,8 @@ export function receivePeerMessages(
         if (message.message.from === peer) raft.step({ type: 'message', message: message.message }, now);
         break;
       case 'forward':
-        // Count this as a sign of life from the peer: its responses to our appends may be queued behind megabytes of
-        // forwarded writes.
+        // Count this as a sign of life from the peer: its responses to our appends may be queued behind
+        // megabytes of forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
         writes.acceptForwarded(
           peer,
@@ -87,16 +87,16 @@ export function receivePeerMessages(
       case 'snapshot':
       case 'partRequest':
       case 'part':
-        // The event loop ignores these messages. Other components handle them: peer connections, cluster bootstrapping,
-        // membership, snapshots and state comparison.
+        // The event loop ignores these messages. Other components handle them: peer connections, cluster
+        // bootstrapping, membership, snapshots and state comparison.
         break;
     }
   }
 }
 
 /**
- * Rejects forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
- * forwarded writes may be pending, so writes that never get a response would eventually block it.
+ * Rejects forwarded writes that arrive while this node's Raft core is not running. The sender limits how many
+ * bytes of forwarded writes may be pending, so writes that never get a response would eventually block it.
  */
 export function rejectForwardedWrites(
   messages: readonly PeerMessage[],
@@ -109,7 +109,10 @@ export function rejectForwardedWrites(
   }
 }
 
-/** Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every node. */
+/**
+ * Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every
+ * node.
+ */
 function checkForwardedWrites(
   requests: readonly EncodedRequest[],
   { limits, deps, newestAccess }: PeerMessageHandlers,

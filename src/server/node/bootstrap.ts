@@ -2,8 +2,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { RunningNode } from '../node/node.ts';
 
 /**
- * Bootstraps a cluster unless the node has one, and resolves when the node is ready. It does not wait for an existing
- * cluster to object, so the caller must know that there is none.
+ * Bootstraps a cluster unless the node has one, and resolves when the node is ready. It does not wait for an
+ * existing cluster to object, so the caller must know that there is none.
  */
 export async function bootstrapAndAwaitReady(node: RunningNode): Promise<void> {
   const bootstrapped = node.init({ minUptimeMs: 0 }).catch((cause: unknown) => {

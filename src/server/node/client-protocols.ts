@@ -1,4 +1,6 @@
-/** Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node. */
+/**
+ * Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node.
+ */
 import type { OpenConnection } from '../../api/connection.ts';
 import type { LeaderState } from '../../etcd/index.ts';
 import { AuthFailureLog } from '../access/authentication/auth-failures.ts';

@@ -30,8 +30,8 @@ import type { NodeRuntime } from './node-runtime.ts';
 import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
 
 /**
- * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and state
- * machine, and is null until the node has joined its cluster.
+ * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and
+ * state machine, and is null until the node has joined its cluster.
  */
 export interface StatusSources {
   readonly settings: NodeSettings;
@@ -197,8 +197,8 @@ function accessStatus({ state, needsLogin }: Pick<NodeAccess, 'state' | 'needsLo
 }
 
 /**
- * Hashes the state digest again before it is shown in the status. The raw digest would leak data: from its values
- * before and after a write, a client could compute the record that was written.
+ * Hashes the state digest again before it is shown in the status. The raw digest would leak data: from its
+ * values before and after a write, a client could compute the record that was written.
  */
 function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
@@ -339,7 +339,10 @@ function memberStatus(
   };
 }
 
-/** Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole status. */
+/**
+ * Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole
+ * status.
+ */
 export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null): boolean {
   const rest = {
     phase: 'serving',

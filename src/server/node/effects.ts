@@ -1,4 +1,7 @@
-/** Connects the effects of a runtime to the node's peers and clients. At the log level `trace`, each message is logged. */
+/**
+ * Connects the effects of a runtime to the node's peers and clients. At the log level `trace`, each message
+ * is logged.
+ */
 import type { Peers } from '../cluster/peers.ts';
 import { tracePeerMessage, traceResponse } from '../loop/debug-log.ts';
 import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';

@@ -23,8 +23,8 @@ import type {
 /** How often the ports look for credentials that have expired, and renew the login tokens that are in use. */
 const EXPIRY_CHECK_MS = 1_000;
 /**
- * How long the connections of a revoked credential stay open, so that the request that has revoked it gets its response.
- * The event loop rejects all their further requests meanwhile.
+ * How long the connections of a revoked credential stay open, so that the request that has revoked it gets
+ * its response. The event loop rejects all their further requests meanwhile.
  */
 const CLOSE_DELAY_MS = 200;
 
@@ -39,8 +39,8 @@ export async function bindPorts(
   certificates: NodeCertificates | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
-  // Check again that no port is exposed without protection. An application that embeds the node may have changed the
-  // settings since they were validated.
+  // Check again that no port is exposed without protection. An application that embeds the node may have
+  // changed the settings since they were validated.
   if (certificates === null) rejectExposedPorts(settings);
   certificates?.setRevokedSerials(authentication.access.state?.rules.revokedSerials ?? new Set());
   const gate = new ClientGate(authentication, certificates, settings.trustedProxies);
@@ -111,7 +111,9 @@ export async function bindPorts(
   }
 }
 
-/** Opens the metrics port, if one is configured. Every request is anonymous, so its connection has a deadline. */
+/**
+ * Opens the metrics port, if one is configured. Every request is anonymous, so its connection has a deadline.
+ */
 async function bindMetricsPort(settings: NodeSettings, handlers: ListenerHandlers): Promise<Listener | null> {
   if (settings.metrics === null) return null;
   const message = 'this port serves only metrics and health checks; clients must use the client port';
@@ -120,7 +122,8 @@ async function bindMetricsPort(settings: NodeSettings, handlers: ListenerHandler
     subprotocol: CLIENT_SUBPROTOCOL,
     allowedOrigins: [],
     allowedHosts: [],
-    // Prometheus uses the names of its service discovery, and this port shows the same to everyone who reaches it.
+    // Prometheus uses the names of its service discovery, and this port shows the same to everyone who
+    // reaches it.
     acceptsAnyHost: () => true,
     maxFrameBytes: 0,
     maxConnections: 0,
@@ -142,7 +145,9 @@ interface GuardedPorts {
   readonly clock: Clock;
 }
 
-/** Rechecks the open connections whenever the access rules or the TLS files change, or a credential expires. */
+/**
+ * Rechecks the open connections whenever the access rules or the TLS files change, or a credential expires.
+ */
 function followCredentials({
   client,
   peer,
@@ -194,11 +199,12 @@ function rejectNonPeer(
 }
 
 /**
- * Presents a gRPC call of an etcd client as an HTTP request, with its `token` header as a bearer token. `headers` is
- * modified in place, because copying it would double the cost of this function.
+ * Presents a gRPC call of an etcd client as an HTTP request, with its `token` header as a bearer token.
+ * `headers` is modified in place, because copying it would double the cost of this function.
  *
- * The request has no `Host`, because gRPC clients send any name. The check of that name protects against web pages, and
- * those cannot make a call unnoticed: every call is a POST, which a browser sends with its `Origin`.
+ * The request has no `Host`, because gRPC clients send any name. The check of that name protects against web
+ * pages, and those cannot make a call unnoticed: every call is a POST, which a browser sends with its
+ * `Origin`.
  */
 function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
   const url = headers[':path'];
@@ -239,8 +245,9 @@ function peerPortOptions(settings: NodeSettings): Omit<ListenerOptions, 'onConne
 }
 
 /**
- * Returns the names that a `Host` header may contain, as a defence against DNS rebinding. The peers' host names are
- * safe to allow: they point to nodes of this cluster, so an attacker cannot serve a web page under them.
+ * Returns the names that a `Host` header may contain, as a defence against DNS rebinding. The peers' host
+ * names are safe to allow: they point to nodes of this cluster, so an attacker cannot serve a web page under
+ * them.
  */
 function allowedHosts(settings: NodeSettings): readonly string[] {
   return [...settings.allowedHosts, ...settings.peers.map(({ address }) => address.host)];
@@ -263,20 +270,21 @@ function tlsOptions(
 }
 
 /**
- * The most client connections that may be in their handshake concurrently. It is high because after a failover all clients
- * of a node connect together. Each handshake needs a few kilobytes.
+ * The most client connections that may be in their handshake concurrently. It is high because after a
+ * failover all clients of a node connect together. Each handshake needs a few kilobytes.
  */
 const MAX_CLIENT_HANDSHAKES = 1_024;
 
 /**
- * The most TLS client connections that may be in their handshake concurrently. The limit is lower than without TLS, because
- * each handshake blocks the event loop for a millisecond. Clients beyond the limit are rejected and retry.
+ * The most TLS client connections that may be in their handshake concurrently. The limit is lower than
+ * without TLS, because each handshake blocks the event loop for a millisecond. Clients beyond the limit are
+ * rejected and retry.
  */
 const MAX_TLS_CLIENT_HANDSHAKES = 256;
 
 /**
- * The most connections on the peer port. Each peer needs only one; the surplus is for old connections that are still
- * closing.
+ * The most connections on the peer port. Each peer needs only one; the surplus is for old connections that
+ * are still closing.
  */
 const MAX_PEER_CONNECTIONS = 64;
 

@@ -1,6 +1,6 @@
 /**
- * Reads log entries that are no longer in memory from disk, when the Raft core requests them. Reads of entries for a
- * peer pause while clients need the node.
+ * Reads log entries that are no longer in memory from disk, when the Raft core requests them. Reads of
+ * entries for a peer pause while clients need the node.
  */
 import type { LogFetch } from '../../raft/contract/io.ts';
 import type { LogStore } from '../../storage/index.ts';

@@ -1,7 +1,7 @@
 /**
- * Finds what would stop the next start of a running node. It reads the settings again, and calls the functions that a
- * start calls. The steps that the running node is in the way of, such as locking the data directory, have variants that
- * change nothing. A step that is added to the start needs a row in `STEPS`.
+ * Finds what would stop the next start of a running node. It reads the settings again, and calls the
+ * functions that a start calls. The steps that the running node is in the way of, such as locking the data
+ * directory, have variants that change nothing. A step that is added to the start needs a row in `STEPS`.
  */
 import type { StartProblem } from '../../admin/status.ts';
 import { isDataLoss } from '../../storage/index.ts';

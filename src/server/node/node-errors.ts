@@ -1,4 +1,7 @@
-/** Builds the error that a node reports to the application that started it, when the node stops because of a failure. */
+/**
+ * Builds the error that a node reports to the application that started it, when the node stops because of a
+ * failure.
+ */
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 
@@ -10,22 +13,25 @@ export function asQuorateError(cause: unknown): QuorateError {
 
 /** Converts an exception from the node's event loop into the error with which the node stops. */
 export function toLoopError(error: unknown): QuorateError {
-  // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to disk.
-  // Return it unchanged; only other errors are reported as bugs.
+  // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to
+  // disk. Return it unchanged; only other errors are reported as bugs.
   if (QuorateError.is(error)) return error;
   return wrapError('INTERNAL', 'the node stopped due to a bug in Quorate', error);
 }
 
 /**
- * Returns the error with which open requests fail when the runtime stops. `behind` means that the node is about
- * to restart its runtime from a snapshot that it has received.
+ * Returns the error with which open requests fail when the runtime stops. `behind` means that the node is
+ * about to restart its runtime from a snapshot that it has received.
  */
 export function interruptionError(cause: 'stopping' | 'behind'): QuorateError {
   if (cause === 'stopping') return new QuorateError('SHUTTING_DOWN', 'the node is stopping');
   return new QuorateError('NO_QUORUM', 'the node is installing a snapshot to catch up; try again');
 }
 
-/** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
+/**
+ * Returns a function that logs an exception which has failed a request. It skips repeats, which a client can
+ * cause.
+ */
 export function createInternalErrorLogger(logger: Logger): (error: unknown) => void {
   let last = '';
   return (error) => {
@@ -38,7 +44,10 @@ export function createInternalErrorLogger(logger: Logger): (error: unknown) => v
   };
 }
 
-/** The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the data. */
+/**
+ * The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the
+ * data.
+ */
 export function missingTlsError(): QuorateError {
   const hint = 'start it with --tls DIR, or override with --insecure (clients must still authenticate)';
   return errorWithHint('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', hint);

@@ -1,6 +1,6 @@
 /**
- * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
- * and loop, and turns results of disk operations into events.
+ * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core,
+ * state machine and loop, and turns results of disk operations into events.
  */
 
 import type { ClientUsage } from '../../admin/activity.ts';
@@ -43,7 +43,9 @@ import { buildLoopOptions } from './loop-options.ts';
 import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
 import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
-/** With more open client requests than this, the scrubber (the background check for corrupt files) slows down. */
+/**
+ * With more open client requests than this, the scrubber (the background check for corrupt files) slows down.
+ */
 const BUSY_REQUESTS = 64;
 
 interface NodeRuntimeParts {
@@ -230,7 +232,10 @@ export class NodeRuntime implements ActiveRuntime {
     return this.#snapshots.failure;
   }
 
-  /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
+  /**
+   * Takes a snapshot that contains everything that is applied now. Rejects with the errors of
+   * `Snapshots.take`.
+   */
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
     return this.#snapshots.take(this.machine.appliedIndex, principal);
   }
@@ -247,15 +252,18 @@ export class NodeRuntime implements ActiveRuntime {
     );
   }
 
-  /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */
+  /**
+   * Stops making snapshots of the state and sending them to peers. Called when the state is known to be
+   * wrong.
+   */
   markStateCorrupt(): void {
     this.#snapshots.markStateCorrupt();
     this.scrubber.halt();
   }
 
   /**
-   * Asks the peer `from` for a snapshot that includes the log index `least`, and gives up leadership if this node
-   * leads. Called repeatedly while this node's state differs from the majority's.
+   * Asks the peer `from` for a snapshot that includes the log index `least`, and gives up leadership if this
+   * node leads. Called repeatedly while this node's state differs from the majority's.
    */
   refetchSnapshot(from: MemberId, least: LogIndex): void {
     this.#snapshots.refetch(from, least);
@@ -268,8 +276,9 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   /**
-   * How long a write to the log has been unfinished, if the cluster has meanwhile gone on without this node; otherwise
-   * null. If all disks are slow, no node is stalled, because clients would gain nothing from another node.
+   * How long a write to the log has been unfinished, if the cluster has meanwhile gone on without this node;
+   * otherwise null. If all disks are slow, no node is stalled, because clients would gain nothing from
+   * another node.
    */
   get stalledMs(): Millis | null {
     return this.#isStalled ? this.#clock.now() - (this.#writeBegunAt ?? this.#clock.now()) : null;
@@ -338,9 +347,9 @@ export class NodeRuntime implements ActiveRuntime {
         explain: this.#explain,
         randomSuffix: randomName,
         spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#node.freeBytes(), diskReserveBytes),
-        // Disk pressure begins below one threshold of free space and clears above a higher one. Passing `true` compares
-        // with the higher one, so that the node keeps deleting old snapshots and log entries until the pressure has
-        // cleared.
+        // Disk pressure begins below one threshold of free space and clears above a higher one. Passing
+        // `true` compares with the higher one, so that the node keeps deleting old snapshots and log entries
+        // until the pressure has cleared.
         isLowOnDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
         isLowOnMemory: () => this.loop.space.isLowOnMemory,
         durableTerm: () => this.raft.durableTerm,
@@ -394,8 +403,8 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   /**
-   * Call this after `halt`. Resolves when no disk operation is in progress, so that the log and the directory can be
-   * closed.
+   * Call this after `halt`. Resolves when no disk operation is in progress, so that the log and the directory
+   * can be closed.
    */
   async waitUntilIdle(): Promise<void> {
     invariant(this.#driver.isHalted, 'the loop must be halted, or it could start another write');
@@ -404,8 +413,9 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   /**
-   * Call this after `halt`. Stores the commit index, so that the next start knows that the last entries were committed,
-   * and notices a leader that lacks them. A failure to store it loses nothing else, and is ignored.
+   * Call this after `halt`. Stores the commit index, so that the next start knows that the last entries were
+   * committed, and notices a leader that lacks them. A failure to store it loses nothing else, and is
+   * ignored.
    */
   async storeCommitIndex(): Promise<void> {
     invariant(this.#driver.isHalted, 'the loop must be halted, or two writes could overlap');
@@ -459,8 +469,8 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   /**
-   * Halts the runtime and fails the node after a disk error. A failed sync is never retried, because the kernel may have
-   * dropped the data that it could not write.
+   * Halts the runtime and fails the node after a disk error. A failed sync is never retried, because the
+   * kernel may have dropped the data that it could not write.
    */
   #diskFailed(cause: unknown): void {
     this.halt();

@@ -101,7 +101,10 @@ export function lifecycleOf(state: NodeState): RuntimeLifecycle | null {
   return open.type === 'member' || open.type === 'stopping' ? open.lifecycle : null;
 }
 
-/** Returns the promise of the work that opens or changes the directory; a resolved one if there is no such work. */
+/**
+ * Returns the promise of the work that opens or changes the directory; a resolved one if there is no such
+ * work.
+ */
 export function pendingDirectoryOperation(state: NodeState): Promise<void> {
   const open = openStateOf(state);
   return isConnected(open) ? Promise.resolve() : open.done;

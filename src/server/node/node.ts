@@ -2,10 +2,11 @@
  * One node in this process: opens its ports, finds its cluster, runs its event loop and serves its clients.
  * node-state.ts has the states of its life.
  *
- * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
- * another history than its cluster, it keeps its data and only tells its peers so (divergence/fork-detector.ts). A
- * recovery retires the node, and then makes it the initial member or a new member of a recovered cluster (server/restore/recovery). The node
- * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
+ * If its data cannot be used, the node starts again with a new directory, as a new member with the same name.
+ * If it has another history than its cluster, it keeps its data and only tells its peers so
+ * (divergence/fork-detector.ts). A recovery retires the node, and then makes it the initial member or a new
+ * member of a recovered cluster (server/restore/recovery). The node fails if another process uses its name,
+ * if a disk operation fails, or if an invariant is broken.
  */
 
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
@@ -188,19 +189,25 @@ export class RunningNode {
   }
 
   /**
-   * Resolves when the node is first ready: it has a leader, has applied everything that was committed, and the final
-   * membership with its vote is committed, unless it is a replica.
+   * Resolves when the node is first ready: it has a leader, has applied everything that was committed, and
+   * the final membership with its vote is committed, unless it is a replica.
    */
   get ready(): Promise<void> {
     return this.#ready.promise;
   }
 
-  /** Resolves with the error if the node fails. A failed node serves no more requests, and the process should exit. */
+  /**
+   * Resolves with the error if the node fails. A failed node serves no more requests, and the process should
+   * exit.
+   */
   get failed(): Promise<QuorateError> {
     return this.#failed.promise;
   }
 
-  /** The running `NodeRuntime` (Raft, state machine and event loop); null while this node cannot serve requests. */
+  /**
+   * The running `NodeRuntime` (Raft, state machine and event loop); null while this node cannot serve
+   * requests.
+   */
   get runtime(): RuntimeLifecycle['runtime'] {
     return this.#lifecycle?.runtime ?? null;
   }
@@ -244,8 +251,9 @@ export class RunningNode {
   }
 
   /**
-   * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk unchanged.
-   * Only the stored access rules are read earlier, because they must hold from the first connection.
+   * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk
+   * unchanged. Only the stored access rules are read earlier, because they must hold from the first
+   * connection.
    */
   async open(): Promise<void> {
     const handlers: NodeHandlers = {
@@ -277,20 +285,21 @@ export class RunningNode {
   }
 
   /**
-   * Bootstraps a new cluster of all nodes in the setting `peers`, as `quorate init` does. Call it once, on any one of them,
-   * and never at every start: a node that has lost its data would bootstrap a second cluster. Resolves when this node has
-   * stored the cluster id; if it had one before, nothing changes.
+   * Bootstraps a new cluster of all nodes in the setting `peers`, as `quorate init` does. Call it once, on
+   * any one of them, and never at every start: a node that has lost its data would bootstrap a second
+   * cluster. Resolves when this node has stored the cluster id; if it had one before, nothing changes.
    *
-   * Rejects with INIT_REJECTED if one of the nodes has heard of an existing cluster, and with NOT_BOOTSTRAPPED if one is
-   * missing. After any other error, repeating the call finishes what has begun.
+   * Rejects with INIT_REJECTED if one of the nodes has heard of an existing cluster, and with
+   * NOT_BOOTSTRAPPED if one is missing. After any other error, repeating the call finishes what has begun.
    */
   async init(options: InitOptions = {}): Promise<InitResult> {
     return await this.#inits.init(options);
   }
 
   /**
-   * Makes a partition for a demo or a test, if it is called on the nodes of both sides: this node keeps no connection
-   * that it has dialed to these peers, until the next call. Does nothing unless the setting `drills` is on.
+   * Makes a partition for a demo or a test, if it is called on the nodes of both sides: this node keeps no
+   * connection that it has dialed to these peers, until the next call. Does nothing unless the setting
+   * `drills` is on.
    */
   isolateFrom(peers: readonly string[]): void {
     this.#host.faults?.isolateFrom(peers);
@@ -301,7 +310,10 @@ export class RunningNode {
     return [...this.#protocols.etcd.methods.values()].reduce((sum, { begun }) => sum + begun, 0);
   }
 
-  /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
+  /**
+   * Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still
+   * starting.
+   */
   readonly #connect: OpenConnection = (client, adapter) => {
     // The runtime has halted, and would never respond.
     if (this.#state.type === 'closing') throw interruptionError('stopping');
@@ -424,9 +436,9 @@ export class RunningNode {
   }
 
   /**
-   * Closes the peer connections and the `NodeRuntime`, runs `work`, and joins the cluster again. `work` changes the data
-   * directory: it starts a new one after data loss, records a fork or that the cluster has admitted this node, or takes
-   * a step of a recovery.
+   * Closes the peer connections and the `NodeRuntime`, runs `work`, and joins the cluster again. `work`
+   * changes the data directory: it starts a new one after data loss, records a fork or that the cluster has
+   * admitted this node, or takes a step of a recovery.
    */
   #rejoinCluster(former: Peers, work: () => Promise<void>): void {
     const state = this.#state;
@@ -459,8 +471,8 @@ export class RunningNode {
   }
 
   /**
-   * Disconnects all clients, because the `NodeRuntime` that held their open requests has stopped serving. If `stop` is
-   * waiting for that runtime, it stops waiting and closes the node.
+   * Disconnects all clients, because the `NodeRuntime` that held their open requests has stopped serving. If
+   * `stop` is waiting for that runtime, it stops waiting and closes the node.
    */
   #onRuntimeInterrupted(during: NodeState): void {
     if (isStopping(during)) this.#stopped.resolve();
@@ -559,7 +571,10 @@ export class RunningNode {
     });
   }
 
-  /** Stops in order: redirects clients, transfers leadership, responds to open requests, and then closes everything. */
+  /**
+   * Stops in order: redirects clients, transfers leadership, responds to open requests, and then closes
+   * everything.
+   */
   async stop(): Promise<void> {
     if (this.#state.type === 'member' && this.runtime !== null) {
       this.#transition({ type: 'stop' });
@@ -593,7 +608,8 @@ export class RunningNode {
     await this.#protocols.etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
-    // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or `failed`.
+    // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or
+    // `failed`.
     await pendingDirectoryOperation(this.#state).catch(() => {});
     if (isStopping(this.#state) && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
     await this.#lifecycle?.close();
@@ -609,7 +625,8 @@ export class RunningNode {
     this.#log.error({ code: error.code, err: error.cause }, error.message);
     this.#lifecycle?.halt();
     this.#ready.reject(error);
-    // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails too.
+    // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails
+    // too.
     const reportFailure = (): void => this.#failed.resolve(error);
     this.close().then(reportFailure, reportFailure);
   }

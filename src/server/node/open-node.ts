@@ -16,21 +16,24 @@ export interface OpenOptions {
   readonly log: Logger;
   /** @default this machine */
   readonly host?: NodeHost;
-  /** Returns the settings that the next start would have, or rejects as it would. @default the same settings */
+  /**
+   * Returns the settings that the next start would have, or rejects as it would.
+   * @default the same settings
+   */
   readonly readNextSettings?: () => Promise<NodeSettings>;
 }
 
 /**
- * Starts a node, and resolves once it listens on its ports. The node's `ready` promise resolves once it serves.
- * `quorate start`, `startNode` and `startTestCluster` all start their nodes here.
+ * Starts a node, and resolves once it listens on its ports. The node's `ready` promise resolves once it
+ * serves. `quorate start`, `startNode` and `startTestCluster` all start their nodes here.
  *
- * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
- * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's initial members, or if a
- * certificate is wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host
- * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
+ * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED
+ * or CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's initial members,
+ * or if a certificate is wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host name or a file is not
+ * usable yet; call it again later. After a rejection nothing is left open.
  *
- * If the disk has too little free space, this function resolves and the node waits for space. Errors in the rest of the
- * start are then reported through the node's `failed` promise.
+ * If the disk has too little free space, this function resolves and the node waits for space. Errors in the
+ * rest of the start are then reported through the node's `failed` promise.
  */
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;

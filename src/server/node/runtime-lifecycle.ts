@@ -1,7 +1,8 @@
 /**
- * Starts and replaces the `NodeRuntime` (Raft, state machine and event loop) of a node that has joined its cluster. A runtime
- * cannot replace its own state. So when a snapshot arrives from a peer, the runtime is stopped, and a new runtime opens the
- * data directory as after a restart. The old state is released before the new one is built, because two may not fit:
+ * Starts and replaces the `NodeRuntime` (Raft, state machine and event loop) of a node that has joined its
+ * cluster. A runtime cannot replace its own state. So when a snapshot arrives from a peer, the runtime is
+ * stopped, and a new runtime opens the data directory as after a restart. The old state is released before
+ * the new one is built, because two may not fit:
  *
  *   open log and newest snapshot ──► run the runtime ──► a snapshot was fetched ──► close ──► install ──► open …
  *
@@ -96,8 +97,8 @@ export class RuntimeLifecycle {
   }
 
   /**
-   * The `NodeRuntime` that serves requests. null at startup, while the runtime is being replaced, while this node's state is
-   * known to differ from the majority's, and while its disk is stalled.
+   * The `NodeRuntime` that serves requests. null at startup, while the runtime is being replaced, while this
+   * node's state is known to differ from the majority's, and while its disk is stalled.
    */
   get runtime(): NodeRuntime | null {
     return this.#guard.isQuarantined || this.#runtime?.isStalled === true ? null : this.#runtime;
@@ -110,7 +111,9 @@ export class RuntimeLifecycle {
     return `a disk write in ${this.#settings.dataDir} has been stalled for ${Math.floor(stalledMs / 1_000)} s`;
   }
 
-  /** The Raft core, which also runs while this node's state is being repaired; null while the log is not open. */
+  /**
+   * The Raft core, which also runs while this node's state is being repaired; null while the log is not open.
+   */
   get raft(): NodeRuntime['raft'] | null {
     return this.#runtime?.raft ?? null;
   }
@@ -120,7 +123,9 @@ export class RuntimeLifecycle {
     return this.#runtime;
   }
 
-  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
+  /**
+   * While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null.
+   */
   get repairReason(): string | null {
     return this.#guard.waitingFor;
   }
@@ -218,14 +223,20 @@ export class RuntimeLifecycle {
     this.#node.flush();
   }
 
-  /** Drops the halted `NodeRuntime`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
+  /**
+   * Drops the halted `NodeRuntime`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop
+   * using it.
+   */
   #releaseRuntime(): void {
     this.#runtime = null;
     this.#writeCounts.onLogClosed();
     this.#guard.onRuntimeClosed();
   }
 
-  /** Halts the runtime and reports lost data: a peer has proof that this node's log was once longer than it is now. */
+  /**
+   * Halts the runtime and reports lost data: a peer has proof that this node's log was once longer than it is
+   * now.
+   */
   #onLogRegression(reason: string): void {
     if (this.#runtime === null || this.#closed) return;
     this.halt();
@@ -238,8 +249,8 @@ export class RuntimeLifecycle {
   }
 
   /**
-   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the runtime
-   * keeps running, but it serves no requests until it has fetched the right state.
+   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so
+   * the runtime keeps running, but it serves no requests until it has fetched the right state.
    */
   #onStateDiverged(reason: string): void {
     this.#log.error(
@@ -259,16 +270,17 @@ export class RuntimeLifecycle {
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
-    // `fetched` is a state built from a peer's snapshot. Use it only if that snapshot is completely on disk. Otherwise
-    // load this node's previous state, so that the node is behind the leader as it was before the fetch.
+    // `fetched` is a state built from a peer's snapshot. Use it only if that snapshot is completely on disk.
+    // Otherwise load this node's previous state, so that the node is behind the leader as it was before the
+    // fetch.
     const isOnDisk =
       fetched !== null && snapshots.manifests.some(({ last }) => isSamePosition(last, fetched.last));
     const restored = isOnDisk
       ? fetched
       : await restoreState(snapshots, log.baseIndex, { ...this.#stateOptions, genesis: this.#genesis }, warn);
     if (!isOnDisk) fetched?.machine.close();
-    // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log begins, so the
-    // node cannot start from them.
+    // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log
+    // begins, so the node cannot start from them.
     else this.#enqueue(() => snapshots.deleteAllExcept(new Set(snapshots.manifests.map(({ id }) => id))));
     await this.#prepareReplay(restored.machine, log.recovered.commitHint);
     if (this.#closed) return restored.machine.close();
@@ -329,8 +341,8 @@ export class RuntimeLifecycle {
   }
 
   /**
-   * This is a method of its own so that no closure of the installation refers to `old`. Such a reference would keep the
-   * old state in memory while the new one is built.
+   * This is a method of its own so that no closure of the installation refers to `old`. Such a reference
+   * would keep the old state in memory while the new one is built.
    */
   #closeRuntime(old: NodeRuntime): void {
     old.halt();
@@ -339,7 +351,10 @@ export class RuntimeLifecycle {
     this.#enqueue(() => old.close());
   }
 
-  /** Opens a runtime with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
+  /**
+   * Opens a runtime with the fetched snapshot or, if that cannot be installed, with the node's own data
+   * again.
+   */
   async #installSnapshotAndOpen(manifest: SnapshotManifest): Promise<void> {
     if (this.#closed) return;
     const fetched = await this.#installer.install(manifest);

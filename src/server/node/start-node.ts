@@ -22,8 +22,8 @@ const INIT_OPTIONS = ['timeoutMs', 'minUptimeMs', 'access', 'signal'];
 /** Options of `startNode`: every node setting, plus `port` and `log`. */
 export interface NodeOptions extends NodeSettingOptions {
   /**
-   * The client port on 127.0.0.1, from 0 to 65535. With 0, the system chooses a free port, which `node.url` contains.
-   * Cannot be combined with `client`.
+   * The client port on 127.0.0.1, from 0 to 65535. With 0, the system chooses a free port, which `node.url`
+   * contains. Cannot be combined with `client`.
    *
    * @defaultValue `7400`
    */
@@ -44,21 +44,25 @@ export interface EmbeddedNode extends AsyncDisposable {
   readonly url: string;
   /** The address of the console and the HTTP API, such as `http://127.0.0.1:7400/`. */
   readonly consoleUrl: string;
-  /** Resolves when the node first has a leader and has caught up. Rejects if the node fails or stops before that. */
+  /**
+   * Resolves when the node first has a leader and has caught up. Rejects if the node fails or stops before
+   * that.
+   */
   readonly ready: Promise<void>;
   /**
-   * Resolves with the error if the node fails, for example after a failed disk write. The node has already stopped by
-   * then, so the application should exit or start it again.
+   * Resolves with the error if the node fails, for example after a failed disk write. The node has already
+   * stopped by then, so the application should exit or start it again.
    */
   readonly failed: Promise<QuorateError>;
   /**
-   * Bootstraps a new cluster from all nodes in `peers`, as `quorate init` does. Call it once, on any one node. **Do not
-   * call it on every start**, because nodes that have lost their data would bootstrap a second cluster.
+   * Bootstraps a new cluster from all nodes in `peers`, as `quorate init` does. Call it once, on any one
+   * node. **Do not call it on every start**, because nodes that have lost their data would bootstrap a second
+   * cluster.
    *
    * @param options - The timeout and the initial access rules.
    * @throws
-   * - `INIT_REJECTED` if an uninitialized node detects an existing cluster, or the cluster was bootstrapped with other
-   *   access rules.
+   * - `INIT_REJECTED` if an uninitialized node detects an existing cluster, or the cluster was bootstrapped
+   *   with other access rules.
    * - `NOT_BOOTSTRAPPED` if a node is still missing or has different settings after `timeoutMs`.
    * - `TIMEOUT` if the bootstrap did not finish in time. Call `init` again to resume it.
    * - `SHUTTING_DOWN` if the node is stopping.
@@ -67,19 +71,21 @@ export interface EmbeddedNode extends AsyncDisposable {
   /** Returns the status of this node, in the format of `GET /v1/status`. */
   status(): NodeStatus;
   /**
-   * Shuts the node down gracefully: transfers leadership, gives clients up to 3 seconds to disconnect, and closes ports
-   * and files. It may be called more than once. `await using` calls it.
+   * Shuts the node down gracefully: transfers leadership, gives clients up to 3 seconds to disconnect, and
+   * closes ports and files. It may be called more than once. `await using` calls it.
    */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a node in this process. Without `peers`, the node runs in standalone mode, and the call resolves when it is
- * ready. With `peers`, the call resolves when the node is listening; await `node.ready` before you use it.
+ * Starts a node in this process. Without `peers`, the node runs in standalone mode, and the call resolves
+ * when it is ready. With `peers`, the call resolves when the node is listening; await `node.ready` before you
+ * use it.
  *
- * The node installs no signal handlers and never exits the process, so call `stop` at shutdown and observe `failed`. It
- * shares the heap and the event loop with your application. Blocking a leader for longer than the election timeout (300
- * ms by default) can cause a failover. If the start fails, no port or file is left open.
+ * The node installs no signal handlers and never exits the process, so call `stop` at shutdown and observe
+ * `failed`. It shares the heap and the event loop with your application. Blocking a leader for longer than
+ * the election timeout (300 ms by default) can cause a failover. If the start fails, no port or file is left
+ * open.
  *
  * @param options - The node settings. `QUORATE_` environment variables and configuration files are not read.
  * @throws

@@ -5,7 +5,9 @@ import type { HostClock } from '../runtime/host/node-host.ts';
 
 const INTERVAL_MS = 2_000;
 
-/** Logs what `describe` returns every two seconds, until it returns null or the returned function is called. */
+/**
+ * Logs what `describe` returns every two seconds, until it returns null or the returned function is called.
+ */
 export function logStartProgress(
   clock: Pick<HostClock, 'schedule'>,
   log: Pick<Logger, 'info'>,

@@ -17,8 +17,8 @@ import type { HostClock, NodeHost } from '../runtime/host/node-host.ts';
 import { bindPorts } from './listeners.ts';
 
 /**
- * The real clock and timers. `endOfTurn` uses `setImmediate`, which Node.js runs after it has polled for I/O. So all
- * events of one iteration of the Node.js event loop are handled in one call of `NodeLoop.turn`.
+ * The real clock and timers. `endOfTurn` uses `setImmediate`, which Node.js runs after it has polled for I/O.
+ * So all events of one iteration of the Node.js event loop are handled in one call of `NodeLoop.turn`.
  */
 const machineClock: HostClock = {
   now: () => Math.floor(performance.now()),
@@ -30,16 +30,16 @@ const machineClock: HostClock = {
 };
 
 /**
- * The name of the temporary file for values that do not fit into memory. The file is unlinked right after it is
- * created. A crash between those two steps leaves an empty file behind.
+ * The name of the temporary file for values that do not fit into memory. The file is unlinked right after it
+ * is created. A crash between those two steps leaves an empty file behind.
  */
 const SCRATCH_FILE = 'quorate.scratch';
 
 const RANDOM_POOL_BYTES = 1_024;
 
 /**
- * Returns a source of random bytes that fetches them from the system in blocks. A follower needs a random number at
- * every append, and a system call for each would take 2 % of its processor time.
+ * Returns a source of random bytes that fetches them from the system in blocks. A follower needs a random
+ * number at every append, and a system call for each would take 2 % of its processor time.
  */
 function createRandomBytePool(): (count: number) => Uint8Array {
   let pool: Uint8Array = new Uint8Array(0);

@@ -1,16 +1,16 @@
 /**
- * Decides who gets in at the client port, and as which principal. If the request comes through a proxy that is listed in
- * `trustedProxies`, the principal is the client behind the proxy:
+ * Decides who gets in at the client port, and as which principal. If the request comes through a proxy that
+ * is listed in `trustedProxies`, the principal is the client behind the proxy:
  *
  *   sender                            the principal is the first of these that is available
  *   a client                          the user of its token or password, the user of its certificate, its address
  *   a listed proxy                    the user of the token or password, the address in `X-Forwarded-For`
  *   a listed proxy without header     as for a client
  *
- * HAProxy writes the header with `option forwardfor`, nginx with `$proxy_add_x_forwarded_for`. Each proxy appends the
- * address from which it was reached. So the client is the last address that is not a listed proxy; the client may have
- * forged the addresses before that one. If all addresses in the header are listed proxies, for example because a whole
- * network is listed, the client is the first address.
+ * HAProxy writes the header with `option forwardfor`, nginx with `$proxy_add_x_forwarded_for`. Each proxy
+ * appends the address from which it was reached. So the client is the last address that is not a listed
+ * proxy; the client may have forged the addresses before that one. If all addresses in the header are listed
+ * proxies, for example because a whole network is listed, the client is the first address.
  */
 import type { IncomingMessage } from 'node:http';
 
@@ -31,7 +31,9 @@ import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
 import { TrustedProxies } from './proxies.ts';
 
-/** These need no login. Load balancers have no credentials, and the console's page shows nothing by itself. */
+/**
+ * These need no login. Load balancers have no credentials, and the console's page shows nothing by itself.
+ */
 const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...Object.values(ROUTES).flatMap(({ path, permission }) => (permission === 'none' ? path : [])),
   ...CHECK_PATHS.keys(),
@@ -76,7 +78,10 @@ export class ClientGate {
   readonly #users = new WeakMap<IncomingRequest, ClientIdentity>();
   /** The requests whose password was not accepted. */
   readonly #rejected = new WeakMap<IncomingRequest, HttpRejection>();
-  /** When the first of the accepted certificates and tokens expires or needs renewal, in milliseconds since 1970. */
+  /**
+   * When the first of the accepted certificates and tokens expires or needs renewal, in milliseconds
+   * since 1970.
+   */
   #earliestEndMs = Infinity;
 
   /** `certificates` is null without TLS. `proxies` lists addresses, and networks in the form `10.0.0.0/8`. */
@@ -90,7 +95,10 @@ export class ClientGate {
     this.#proxies = new TrustedProxies(proxies);
   }
 
-  /** Checks the password of a request. Returns null if it has none; otherwise `admit` must wait for the promise. */
+  /**
+   * Checks the password of a request. Returns null if it has none; otherwise `admit` must wait for the
+   * promise.
+   */
   readonly checkPassword = (request: IncomingRequest): Promise<void> | null => {
     const basic = parsePasswordToken(extractToken(request.headers));
     return basic === null ? null : this.#verifyPassword(request, basic.user, basic.password);
@@ -165,7 +173,9 @@ export class ClientGate {
     return `this cluster requires a client certificate signed by its CA, an access token or a password; ${problem}`;
   }
 
-  /** Remembers the request's user, if it has one. Returns why it has none although a login is needed, or null. */
+  /**
+   * Remembers the request's user, if it has one. Returns why it has none although a login is needed, or null.
+   */
   #identify(request: IncomingRequest & Pick<AnyRequest, 'url'>): string | null {
     const token = extractToken(request.headers);
     if (token === null && this.#certificates === null && !this.#authenticator.access.needsLogin) return null;
@@ -186,7 +196,9 @@ export class ClientGate {
     return null;
   }
 
-  /** The certificate of a forwarded request belongs to the proxy, whose permissions the client must not get. */
+  /**
+   * The certificate of a forwarded request belongs to the proxy, whose permissions the client must not get.
+   */
   #certificateOf(request: IncomingRequest): CertificateCheckResult {
     if (this.#certificates === null || this.#proxies.isForwarded(request)) return NO_CERTIFICATE;
     return this.#certificates.clientCertificateOf(request);
@@ -227,7 +239,10 @@ export class ClientGate {
     this.#earliestEndMs = Math.min(this.#earliestEndMs, this.#authenticator.keepOpen(identity));
   }
 
-  /** Returns true once after a credential has expired or needs renewal. The caller must then recheck all that is open. */
+  /**
+   * Returns true once after a credential has expired or needs renewal. The caller must then recheck all that
+   * is open.
+   */
   takeExpiry(nowMs: number): boolean {
     if (nowMs < this.#earliestEndMs) return false;
     this.#earliestEndMs = Infinity;
@@ -236,8 +251,8 @@ export class ClientGate {
 }
 
 /**
- * Whether a request without an `Origin` may have an unknown `Host`. Clients of etcd and health checks use names that the
- * node cannot know, such as that of a Compose or Kubernetes service.
+ * Whether a request without an `Origin` may have an unknown `Host`. Clients of etcd and health checks use
+ * names that the node cannot know, such as that of a Compose or Kubernetes service.
  */
 export function acceptsAnyHost({ method, url }: { readonly method: string; readonly url: string }): boolean {
   return method === 'POST' ? isGatewayRequest({ url }) : PROBE_PATHS.has(new HttpTarget(url).path);
@@ -249,8 +264,8 @@ export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): bo
 }
 
 /**
- * Rejects a WebSocket at another path than `/`. Otherwise `quorate://host/orders` would connect without a proxy, and its
- * user might take the path for the name of a separate database.
+ * Rejects a WebSocket at another path than `/`. Otherwise `quorate://host/orders` would connect without a
+ * proxy, and its user might take the path for the name of a separate database.
  */
 export function rejectUnknownPath({ url = '/' }: AnyRequest, wants: Wants): HttpRejection | null {
   if (wants === 'response' || new HttpTarget(url).path === '/') return null;
@@ -264,7 +279,10 @@ function isOpen({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && (method === 'OPTIONS' || OPEN_PATHS.has(new HttpTarget(url).path));
 }
 
-/** Such a request may revoke its own credential, and must still get its response. It is checked at its place in the log. */
+/**
+ * Such a request may revoke its own credential, and must still get its response. It is checked at its place
+ * in the log.
+ */
 function changesAccess({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && method === 'POST' && ACCESS_CHANGE_PATH.test(new HttpTarget(url).path);
 }

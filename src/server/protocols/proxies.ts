@@ -1,4 +1,7 @@
-/** Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy (principals.ts). */
+/**
+ * Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy
+ * (principals.ts).
+ */
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 
@@ -24,8 +27,8 @@ export class TrustedProxies {
   }
 
   /**
-   * Returns the client's IP address. If a trusted proxy sent the request with a valid `X-Forwarded-For` header, the
-   * address is taken from that header.
+   * Returns the client's IP address. If a trusted proxy sent the request with a valid `X-Forwarded-For`
+   * header, the address is taken from that header.
    */
   addressOf(request: ProxiedRequest): string {
     const address = request.socket.remoteAddress ?? '';

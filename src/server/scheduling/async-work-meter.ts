@@ -1,6 +1,7 @@
 /**
- * Runs work in the lane `io` whose cost cannot be estimated, such as Node.js parsing HTTP/2 frames. The work awaits
- * `wait` before each piece. A piece is measured until the next one begins, or until all promise callbacks have run.
+ * Runs work in the lane `io` whose cost cannot be estimated, such as Node.js parsing HTTP/2 frames. The work
+ * awaits `wait` before each piece. A piece is measured until the next one begins, or until all promise
+ * callbacks have run.
  */
 import type { Clock, Millis } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
@@ -29,8 +30,8 @@ export class AsyncWorkMeter {
   };
 
   /**
-   * Like `wait`, for a piece that may use up the budget. It never begins together with others, as the pieces do whose
-   * callers reach `wait` in the same round of promise callbacks.
+   * Like `wait`, for a piece that may use up the budget. It never begins together with others, as the pieces
+   * do whose callers reach `wait` in the same round of promise callbacks.
    */
   readonly waitInQueue = (principal: Principal): Promise<void> =>
     new Promise<void>((resolve) => {
@@ -48,7 +49,8 @@ export class AsyncWorkMeter {
     this.#piece = { principal, since: this.#clock.now() };
     if (this.#isEndScheduled) return;
     this.#isEndScheduled = true;
-    // A tick that a promise callback schedules runs after all promise callbacks, also those that are queued later.
+    // A tick that a promise callback schedules runs after all promise callbacks, also those that are queued
+    // later.
     queueMicrotask(() => process.nextTick(this.#afterPieces));
   }
 

@@ -1,11 +1,12 @@
 /**
  * Pauses principals that send more than the node can handle, so that other principals get an idle node
- * for a part of the time. With round-robin service alone, a client that sends one request after another would still be
- * slow: each write needs several event-loop turns on several nodes, and the busy principal's work lengthens every turn.
- * Linux's BFQ disk scheduler idles for the same reason.
+ * for a part of the time. With round-robin service alone, a client that sends one request after another would
+ * still be slow: each write needs several event-loop turns on several nodes, and the busy principal's work
+ * lengthens every turn. Linux's BFQ disk scheduler idles for the same reason.
  *
- * A *bulk principal* is a principal that had a backlog for half of the last 50 ms. The length of its pause grows with
- * the number of frames that the other principals send. So there is no pause if no other principal uses the node.
+ * A *bulk principal* is a principal that had a backlog for half of the last 50 ms. The length of its pause
+ * grows with the number of frames that the other principals send. So there is no pause if no other principal
+ * uses the node.
  *
  *   frames of other principals   bulk principals are served   and paused for
  *   none                         always
@@ -19,7 +20,10 @@ import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/c
  * How long bulk principals are served between two pauses. No pause is longer than this.
  */
 const WINDOW_MS = 50;
-/** A principal that has had a backlog for this long within one `WINDOW_MS` is a bulk principal, and may be paused. */
+/**
+ * A principal that has had a backlog for this long within one `WINDOW_MS` is a bulk principal, and may be
+ * paused.
+ */
 const MIN_BACKLOG_MS = WINDOW_MS / 2;
 /**
  * Each frame from another principal lengthens the next pause of the bulk principals by this
@@ -42,8 +46,9 @@ export class BulkClientThrottle {
   readonly #clock: Clock;
   readonly #weights: PrincipalWeights | undefined;
   /**
-   * The frame count and backlog time of each principal in the current measurement period. A period lasts `WINDOW_MS`,
-   * plus the length of any pause that precedes it. Measuring starts only when some principal has a backlog.
+   * The frame count and backlog time of each principal in the current measurement period. A period lasts
+   * `WINDOW_MS`, plus the length of any pause that precedes it. Measuring starts only when some principal has
+   * a backlog.
    */
   readonly #usage = new Map<Principal, WindowUsage>();
   #windowEndsAt: Millis | null = null;
@@ -59,8 +64,8 @@ export class BulkClientThrottle {
   }
 
   /**
-   * Runs `task` when the current pause ends. A task that is passed several times runs only once. Does nothing if there
-   * is no pause.
+   * Runs `task` when the current pause ends. A task that is passed several times runs only once. Does nothing
+   * if there is no pause.
    */
   afterPause(task: () => void): void {
     this.#pause?.waiting.add(task);
@@ -72,7 +77,10 @@ export class BulkClientThrottle {
     this.#closeWindowIfDue(this.#windowEndsAt);
   }
 
-  /** Records that the principal was served in an event-loop turn that took `turnMs`, and still has work waiting. */
+  /**
+   * Records that the principal was served in an event-loop turn that took `turnMs`, and still has work
+   * waiting.
+   */
   recordBacklog(principal: Principal, turnMs: Millis): void {
     this.#windowEndsAt ??= this.#clock.now() + WINDOW_MS;
     this.#usageOf(principal).backlogMs += turnMs;

@@ -1,15 +1,15 @@
 /**
- * Queues writes until the log, or the connection to the leader, has capacity for them. Capacity is counted in bytes,
- * and not in time. Nearly always, all writes can proceed immediately. Under overload, principals are served by
- * `RoundRobin`: each round-robin turn grants a principal 64 KiB, and the principal's connections share its turns. So a
- * principal with many requests or connections delays only itself. The size of a write is known, so a queue saves up for
- * it and never gets into debt.
+ * Queues writes until the log, or the connection to the leader, has capacity for them. Capacity is counted in
+ * bytes, and not in time. Nearly always, all writes can proceed immediately. Under overload, principals are
+ * served by `RoundRobin`: each round-robin turn grants a principal 64 KiB, and the principal's connections
+ * share its turns. So a principal with many requests or connections delays only itself. The size of a write
+ * is known, so a queue saves up for it and never gets into debt.
  *
  *   principal a   a1 a2 a3, of 1 MiB each          a1 is taken in the 16th turn of its principal, a2 in the 32nd
  *   principal b   b1 and b2, on two connections    b1 is taken in the next turn of its principal, b2 a turn later
  *
- * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken items, not on
- * the number of waiting items.
+ * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken
+ * items, not on the number of waiting items.
  */
 import { RoundRobin } from './round-robin.ts';
 
@@ -21,16 +21,20 @@ export interface FairQueueOptions<T> {
   readonly ownerOf: (item: T) => unknown;
   readonly bytesOf: (item: T) => number;
   /**
-   * Whether the item has priority: it ignores the byte limit of `take`, and waits only for earlier items of its owner.
-   * The result must not change while the item is queued.
+   * Whether the item has priority: it ignores the byte limit of `take`, and waits only for earlier items of
+   * its owner. The result must not change while the item is queued.
    */
   readonly hasPriority: (item: T) => boolean;
   /**
-   * Whether the item is obsolete, such as a request that has timed out. The queue drops obsolete items only now and
-   * then. Until it does, an obsolete item may delay priority items queued behind it by the same owner (connection).
+   * Whether the item is obsolete, such as a request that has timed out. The queue drops obsolete items only
+   * now and then. Until it does, an obsolete item may delay priority items queued behind it by the same owner
+   * (connection).
    */
   readonly isObsolete: (item: T) => boolean;
-  /** Whether `item` must be dequeued together with the preceding item `before`, even if that exceeds the byte limit. */
+  /**
+   * Whether `item` must be dequeued together with the preceding item `before`, even if that exceeds the byte
+   * limit.
+   */
   readonly staysWith: (item: T, before: T) => boolean;
 }
 
@@ -38,14 +42,16 @@ interface OwnerQueue<T> {
   readonly principal: unknown;
   readonly owner: unknown;
   items: T[];
-  /** The deficit counter: the bytes that this queue was granted in earlier round-robin turns and has not used. */
+  /**
+   * The deficit counter: the bytes that this queue was granted in earlier round-robin turns and has not used.
+   */
   creditBytes: number;
 }
 
 const QUANTUM_BYTES = 64 * 1024;
 /**
- * The queue scans for obsolete items, such as timed-out requests, after enough new items have arrived. Each call of
- * `take` counts as this many new items, so that scans also happen when nothing arrives.
+ * The queue scans for obsolete items, such as timed-out requests, after enough new items have arrived. Each
+ * call of `take` counts as this many new items, so that scans also happen when nothing arrives.
  */
 const SCAN_CREDIT_PER_TAKE = 64;
 
@@ -57,14 +63,14 @@ export class FairQueue<T> {
   readonly #queues = new Map<unknown, Map<unknown, OwnerQueue<T>>>();
   readonly #turns = new RoundRobin<unknown, OwnerQueue<T>>(QUANTUM_BYTES);
   /**
-   * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for priority
-   * items only in these queues, because it has already checked the others.
+   * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for
+   * priority items only in these queues, because it has already checked the others.
    */
   #changed = new Set<OwnerQueue<T>>();
   #length = 0;
   /**
-   * The number of items added since the last scan for obsolete items. The next scan is due when this reaches half the
-   * number of queued items.
+   * The number of items added since the last scan for obsolete items. The next scan is due when this reaches
+   * half the number of queued items.
    */
   #addedSinceScan = 0;
 
@@ -87,8 +93,9 @@ export class FairQueue<T> {
   }
 
   /**
-   * Removes and returns the priority items at the head of each queue, and other items up to `budgetBytes` in total. The
-   * last item may exceed that limit. If `budgetBytes` is 0 or less, only priority items are returned.
+   * Removes and returns the priority items at the head of each queue, and other items up to `budgetBytes` in
+   * total. The last item may exceed that limit. If `budgetBytes` is 0 or less, only priority items are
+   * returned.
    */
   take(budgetBytes: number): readonly T[] {
     if (this.#length === 0) return [];
@@ -191,8 +198,9 @@ export class FairQueue<T> {
   }
 
   /**
-   * Runs one round-robin turn: takes items from the next queue of the next principal. That queue then moves to the back
-   * of its principal's queues. The principal moves to the back too if it has used up its consecutive turns.
+   * Runs one round-robin turn: takes items from the next queue of the next principal. That queue then moves
+   * to the back of its principal's queues. The principal moves to the back too if it has used up its
+   * consecutive turns.
    */
   #takeFromNextQueue(budgetBytes: number): readonly T[] {
     const { isObsolete, bytesOf, staysWith } = this.#options;
@@ -220,8 +228,8 @@ export class FairQueue<T> {
     this.#changed.delete(queue);
     const [next] = queue.items;
     if (next !== undefined) {
-      // Cap the queue's unused byte allowance at the size of its next item. Otherwise a queue that is held up by
-      // `budgetBytes` would gain allowance in every round, and later spend it in a burst.
+      // Cap the queue's unused byte allowance at the size of its next item. Otherwise a queue that is held up
+      // by `budgetBytes` would gain allowance in every round, and later spend it in a burst.
       queue.creditBytes = Math.min(queue.creditBytes, bytesOf(next));
       this.#turns.rotate(queue.principal, queue);
       this.#changed.add(queue);

@@ -1,8 +1,9 @@
 /**
- * The lane for the work of protocol adapters: decoding requests, and encoding large responses. It runs outside of
- * `NodeLoop`, because it produces the loop's events and must also run while the node has no loop. So it schedules its
- * own turns. It also slows down principals that send too much: its budget shrinks while several principals are active,
- * and a principal with a persistent backlog is paused (bulk-client-throttle.ts).
+ * The lane for the work of protocol adapters: decoding requests, and encoding large responses. It runs
+ * outside of `NodeLoop`, because it produces the loop's events and must also run while the node has no loop.
+ * So it schedules its own turns. It also slows down principals that send too much: its budget shrinks while
+ * several principals are active, and a principal with a persistent backlog is paused
+ * (bulk-client-throttle.ts).
  */
 import type { Cancel, Clock, Millis } from '../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';

@@ -1,6 +1,6 @@
 /**
- * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs immediately.
- * Other work waits as a task, and `runTasks` runs the tasks round-robin by principal:
+ * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs
+ * immediately. Other work waits as a task, and `runTasks` runs the tasks round-robin by principal:
  *
  *   if (lane.mayRun(principal)) lane.charge(principal, work());
  *   else lane.add(task);
@@ -22,8 +22,9 @@ export interface LaneTask {
   /** `node` for work that belongs to no single client. */
   readonly principal: Principal;
   /**
-   * Works for about `sliceUs`, or for one piece that cannot be divided, and calls `Lane.charge` for it. Returns `more`
-   * to run again as soon as the budget allows, and `nextTurn` if it cannot continue in this turn.
+   * Works for about `sliceUs`, or for one piece that cannot be divided, and calls `Lane.charge` for it.
+   * Returns `more` to run again as soon as the budget allows, and `nextTurn` if it cannot continue in this
+   * turn.
    */
   run(sliceUs: Micros): 'done' | 'more' | 'nextTurn';
 }
@@ -37,12 +38,18 @@ export interface LaneObserver {
 export interface LaneOptions {
   readonly budget: LaneBudget;
   readonly weights?: PrincipalWeights | undefined;
-  /** Returns true if the tasks of a principal must not run now. The owner calls `wake` when that may have changed. */
+  /**
+   * Returns true if the tasks of a principal must not run now. The owner calls `wake` when that may have
+   * changed.
+   */
   readonly isBlocked?: (principal: Principal) => boolean;
   readonly observer?: LaneObserver;
 }
 
-/** A principal's part of a turn is served in this many slices, so that waiting principals alternate within a turn. */
+/**
+ * A principal's part of a turn is served in this many slices, so that waiting principals alternate within a
+ * turn.
+ */
 const SLICES = 8;
 /** The cost of running a task, apart from its work. It also ends a turn whose tasks report no cost. */
 const RUN_US: Micros = 2;
@@ -55,7 +62,10 @@ export class Lane {
   readonly #tasks: RoundRobin<Principal, LaneTask>;
   /** The tasks that have returned `nextTurn` during the current call of `runTasks`. */
   readonly #deferred = new Set<LaneTask>();
-  /** What each task has used of its current slice. It keeps its place and its urgency until the slice is spent. */
+  /**
+   * What each task has used of its current slice. It keeps its place and its urgency until the slice is
+   * spent.
+   */
   readonly #usedUs = new WeakMap<LaneTask, Micros>();
   #budget: LaneBudget;
   #spentUs: Micros = 0;
@@ -113,7 +123,10 @@ export class Lane {
     return Math.max(0, Math.min(ownUs, this.maxUs - this.#spentUs));
   }
 
-  /** Whether work may run immediately. It may not overtake waiting tasks of its principal, unless one of them asks. */
+  /**
+   * Whether work may run immediately. It may not overtake waiting tasks of its principal, unless one of them
+   * asks.
+   */
   mayRun(principal: Principal): boolean {
     if (this.#tasks.size > 0 && this.#running !== principal && this.#tasks.hasFlows(principal)) return false;
     return this.remainingUs(principal) > 0 && this.#options.isBlocked?.(principal) !== true;
@@ -127,8 +140,8 @@ export class Lane {
   }
 
   /**
-   * Queues a task, unless it is queued already. An `urgent` task runs for one slice ahead of its principal's other
-   * tasks.
+   * Queues a task, unless it is queued already. An `urgent` task runs for one slice ahead of its principal's
+   * other tasks.
    */
   add(task: LaneTask, kind?: 'urgent'): void {
     this.#tasks.add(task.principal, quotaWeightOf(this.#options.weights, task.principal), task, kind);
@@ -151,8 +164,8 @@ export class Lane {
   }
 
   /**
-   * Makes `runTasks` return after the running task, whose work follows later. The task must get `runTasks` called
-   * again.
+   * Makes `runTasks` return after the running task, whose work follows later. The task must get `runTasks`
+   * called again.
    */
   interrupt(): void {
     this.#isInterrupted = true;

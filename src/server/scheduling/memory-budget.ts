@@ -1,7 +1,8 @@
 /**
- * Divides a pool of memory among principals. A principal may hold at most a multiple of what is still free (Choudhury
- * and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998). So a few principals cannot
- * fill the pool, and no principal needs a fixed quota. If all principals take as much as they can:
+ * Divides a pool of memory among principals. A principal may hold at most a multiple of what is still free
+ * (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998). So a few
+ * principals cannot fill the pool, and no principal needs a fixed quota. If all principals take as much as
+ * they can:
  *
  *   principals   each gets, with `freeMultiple` 1   with `freeMultiple` 3
  *   1            1/2                             3/4
@@ -49,8 +50,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Returns the limit that `bytes` more would exceed in a pool of `maxBytes`, or null if they fit. A principal that
-   * holds nothing is limited only by the pool.
+   * Returns the limit that `bytes` more would exceed in a pool of `maxBytes`, or null if they fit. A
+   * principal that holds nothing is limited only by the pool.
    */
   exceededLimit(principal: Principal, bytes: number, maxBytes: number): 'pool' | 'share' | null {
     const freeBytes = maxBytes - this.#bytes - bytes;
@@ -81,7 +82,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Counts `bytes` for an account, or releases them if they are negative. Checks no limit: `exceededLimit` does that.
+   * Counts `bytes` for an account, or releases them if they are negative. Checks no limit: `exceededLimit`
+   * does that.
    */
   reserve(account: BudgetAccount, bytes: number): void {
     account.bytes += bytes;

@@ -1,15 +1,16 @@
 /**
- * Deficit round robin by principal (Shreedhar and Varghese 1995). In each round a principal gets a quantum times its
- * weight, however many flows (connections, watches) it has. Its flows share that credit in rotation.
+ * Deficit round robin by principal (Shreedhar and Varghese 1995). In each round a principal gets a quantum
+ * times its weight, however many flows (connections, watches) it has. Its flows share that credit in
+ * rotation.
  *
- * Work is charged after it has run, because its cost is often unknown before. A principal that has overdrawn its credit
- * is skipped until later rounds have repaid the debt. With a quantum of 500:
+ * Work is charged after it has run, because its cost is often unknown before. A principal that has overdrawn
+ * its credit is skipped until later rounds have repaid the debt. With a quantum of 500:
  *
  *   a: one flow, 2,000 each time       a       a
  *   b: three flows, 500 each time       b b b b b b b b
  *
- * *Urgent* flows form a second rotation within their principal, like the new flows of fq_codel (RFC 8290). They go
- * first, but get only half of the principal's credit, so that they cannot starve its other flows.
+ * *Urgent* flows form a second rotation within their principal, like the new flows of fq_codel (RFC 8290).
+ * They go first, but get only half of the principal's credit, so that they cannot starve its other flows.
  *
  * Every operation takes constant time, amortized over the cost that is charged.
  */
@@ -28,7 +29,10 @@ interface PrincipalFlows<Principal, Flow> {
 export class RoundRobin<Principal, Flow> {
   readonly #quantum: number;
   readonly #groups = new Map<Principal, PrincipalFlows<Principal, Flow>>();
-  /** The groups that are not suspended, the next one first. A group without flows stays until its debt is repaid. */
+  /**
+   * The groups that are not suspended, the next one first. A group without flows stays until its debt is
+   * repaid.
+   */
   #rotation = new LinkedSet<PrincipalFlows<Principal, Flow>>();
   #suspended: PrincipalFlows<Principal, Flow>[] = [];
   #size = 0;
@@ -68,7 +72,10 @@ export class RoundRobin<Principal, Flow> {
     this.#size += 1;
   }
 
-  /** Moves a flow behind the other flows of its principal, and ends its urgency. Does nothing if it was deleted. */
+  /**
+   * Moves a flow behind the other flows of its principal, and ends its urgency. Does nothing if it was
+   * deleted.
+   */
   rotate(principal: Principal, flow: Flow): void {
     const group = this.#groups.get(principal);
     if (group !== undefined && (group.urgent.delete(flow) || group.others.has(flow))) group.others.push(flow);
@@ -91,7 +98,8 @@ export class RoundRobin<Principal, Flow> {
   }
 
   /**
-   * Returns the flow to serve next, without removing it. The user must then call `charge`, and `rotate` or `delete`.
+   * Returns the flow to serve next, without removing it. The user must then call `charge`, and `rotate` or
+   * `delete`.
    */
   next(): Flow | undefined {
     for (let group = this.#rotation.first; group !== undefined; group = this.#rotation.first) {
@@ -102,7 +110,9 @@ export class RoundRobin<Principal, Flow> {
     return undefined;
   }
 
-  /** Deducts the cost of work from the principal's credit. Does nothing for a principal that is not waiting. */
+  /**
+   * Deducts the cost of work from the principal's credit. Does nothing for a principal that is not waiting.
+   */
   charge(principal: Principal, cost: number): void {
     const group = this.#groups.get(principal);
     if (group === undefined) return;
@@ -124,7 +134,9 @@ export class RoundRobin<Principal, Flow> {
     }
   }
 
-  /** Returns the flows of all principals that are not suspended, by principal in the order of the rotation. */
+  /**
+   * Returns the flows of all principals that are not suspended, by principal in the order of the rotation.
+   */
   flows(): Flow[] {
     return [...this.#rotation].flatMap(({ urgent, others }) => [...urgent, ...others]);
   }
@@ -154,7 +166,10 @@ interface LinkedSetNode<T> {
   after: LinkedSetNode<T> | null;
 }
 
-/** An ordered set as a linked list. A `Set` is slow here: to find its first item, V8 walks past all deleted ones. */
+/**
+ * An ordered set as a linked list. A `Set` is slow here: to find its first item, V8 walks past all deleted
+ * ones.
+ */
 class LinkedSet<T> {
   readonly #links = new Map<T, LinkedSetNode<T>>();
   #first: LinkedSetNode<T> | null = null;

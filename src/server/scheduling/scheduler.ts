@@ -1,7 +1,8 @@
 /**
- * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and `TURN_BUDGETS` gives each
- * lane its part of an event-loop turn. So a turn is bounded, and no kind of work can starve another. Raft needs no
- * lane: its messages, heartbeats and votes are handled in full in every turn.
+ * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and
+ * `TURN_BUDGETS` gives each lane its part of an event-loop turn. So a turn is bounded, and no kind of work
+ * can starve another. Raft needs no lane: its messages, heartbeats and votes are handled in full in every
+ * turn.
  *
  *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, timers, Raft, apply, notify, reads, catchUp, longReads
  */
@@ -15,34 +16,46 @@ type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' |
 /** The budget of one event-loop turn: 39 ms if every lane is full. */
 export const TURN_BUDGETS: Readonly<Record<LaneName, LaneBudget>> = {
   /**
-   * Decodes requests, and encodes large responses of HTTP and etcd. A principal's part covers all small requests that
-   * one connection may have in flight, so that many writes share one log entry. The rest leaves room for a second
-   * principal that arrives in the same turn.
+   * Decodes requests, and encodes large responses of HTTP and etcd. A principal's part covers all small
+   * requests that one connection may have in flight, so that many writes share one log entry. The rest leaves
+   * room for a second principal that arrives in the same turn.
    */
   io: { maxUs: 14_750, maxPrincipalUs: 10_650 },
   /** Removes watches and rechecks their permissions. Blocking the loop for longer could delay an election. */
   background: { maxUs: 4_000 },
-  /** Applies entries. A deletion that takes seconds is spread over many turns, with heartbeats and votes in between. */
+  /**
+   * Applies entries. A deletion that takes seconds is spread over many turns, with heartbeats and votes in
+   * between.
+   */
   apply: { maxUs: 4_096 },
   /** Sends new changes to the watches that are up to date. */
   notify: { maxUs: 1_600 },
   /**
-   * Serves reads. A principal's part is 1 MiB of responses. It must be small, because a slow connection shows its
-   * backpressure only after the turn.
+   * Serves reads. A principal's part is 1 MiB of responses. It must be small, because a slow connection shows
+   * its backpressure only after the turn.
    */
   reads: { maxUs: 8_192, maxPrincipalUs: 4_096 },
-  /** Sends history to watches that are behind. In `reads`, a thousand such watches would delay their client's gets. */
+  /**
+   * Sends history to watches that are behind. In `reads`, a thousand such watches would delay their client's
+   * gets.
+   */
   catchUp: { maxUs: 1_600 },
   /** Continues the one read that keeps the state from changing (reads/long-reads.ts). */
   longReads: { maxUs: 4_096 },
 };
 
-/** Replaces `TURN_BUDGETS.io` while several principals are active, so that one of them cannot delay the others for long. */
+/**
+ * Replaces `TURN_BUDGETS.io` while several principals are active, so that one of them cannot delay the others
+ * for long.
+ */
 const SHARED_IO: LaneBudget = { maxUs: 3_280, maxPrincipalUs: 1_640 };
 /** A turn that is later than this reduces the budgets in proportion, down to `MIN_BUDGET_SCALE`. */
 const MAX_TURN_DELAY_MS = 50;
 const MIN_BUDGET_SCALE = 1 / 8;
-/** Reduced budgets grow by this fraction of what a turn has used. Idle time says nothing about the node's speed. */
+/**
+ * Reduced budgets grow by this fraction of what a turn has used. Idle time says nothing about the node's
+ * speed.
+ */
 const BUDGET_GROWTH = 1 / 16;
 /** Encoding and sending this many bytes of a response takes a microsecond. */
 export const RESPONSE_BYTES_PER_US = 256;
@@ -50,9 +63,14 @@ export const RESPONSE_BYTES_PER_US = 256;
 export interface SchedulerOptions {
   readonly clock: IoLaneOptions['clock'];
   readonly weights?: PrincipalWeights | undefined;
-  /** Returns false while the responses that a principal has not read use too much memory. See `memoryFreed`. */
+  /**
+   * Returns false while the responses that a principal has not read use too much memory. See `memoryFreed`.
+   */
   readonly hasMemoryFor: (principal: Principal) => boolean;
-  /** Overrides parts of `TURN_BUDGETS`. The simulator uses tiny budgets, so that small histories reach every pause. */
+  /**
+   * Overrides parts of `TURN_BUDGETS`. The simulator uses tiny budgets, so that small histories reach every
+   * pause.
+   */
   readonly budgets?: Partial<Record<LaneName, LaneBudget>> | undefined;
 }
 
@@ -120,8 +138,8 @@ export class Scheduler {
   }
 
   /**
-   * Runs the tasks that read the state machine. Call it only while no entry is partly applied. Returns false if there
-   * was certainly none.
+   * Runs the tasks that read the state machine. Call it only while no entry is partly applied. Returns false
+   * if there was certainly none.
    */
   runStateTasks(): boolean {
     if (!this.#mayHaveTasks) return false;
@@ -151,8 +169,9 @@ export class Scheduler {
   }
 
   /**
-   * Adapts the budgets to the node's speed, like TCP slow start. Estimated costs assume optimized code and a whole core.
-   * On a newly started node with a CPU quota, one turn with full budgets can outlast the election timeout.
+   * Adapts the budgets to the node's speed, like TCP slow start. Estimated costs assume optimized code and a
+   * whole core. On a newly started node with a CPU quota, one turn with full budgets can outlast the election
+   * timeout.
    */
   #adaptBudgets(pausedMs: Millis): void {
     const scale = this.io.budgetScale;

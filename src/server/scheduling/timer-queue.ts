@@ -1,6 +1,6 @@
 /**
- * The deadlines of a node's event loop. A component sets its timer when it gets work or a deadline, so a turn runs only
- * the components whose time has come, and the loop sleeps until the earliest timer.
+ * The deadlines of a node's event loop. A component sets its timer when it gets work or a deadline, so a turn
+ * runs only the components whose time has come, and the loop sleeps until the earliest timer.
  *
  *   const retry = timers.add((now) => this.#retry(now));
  *   retry.runBy(now + 50);     runs once, in the first turn at or after that time

@@ -1,7 +1,8 @@
 /**
- * Gives backups and transfers to peers the time that clients leave free. A lane cannot do that, because it divides only
- * the event loop, and a transfer also occupies the disk, the network and its receiver. So transfers are paused as bulk
- * principals are (bulk-client-throttle.ts): they run for a slice, and then wait for as long as clients need the node.
+ * Gives backups and transfers to peers the time that clients leave free. A lane cannot do that, because it
+ * divides only the event loop, and a transfer also occupies the disk, the network and its receiver. So
+ * transfers are paused as bulk principals are (bulk-client-throttle.ts): they run for a slice, and then wait
+ * for as long as clients need the node.
  *
  *   requests of clients        transfers run for
  *   none                       all of the time
@@ -13,7 +14,10 @@ import type { Clock, Millis } from '../../base/clock.ts';
 const SLICE_MS = 8;
 /** Shorter than the delay that the receiver of a snapshot takes for a congested link (transfer-parts.ts). */
 const MAX_PAUSE_MS = 20;
-/** A little more than an idle cluster needs for a write, so that one write after another earns the longest pause. */
+/**
+ * A little more than an idle cluster needs for a write, so that one write after another earns the longest
+ * pause.
+ */
 const PAUSE_MS_PER_REQUEST = 3;
 const WRITTEN_BYTES_PER_PAUSE_MS = 16 * 1024;
 /** Requests arrive in batches, so the time that they have earned is kept for a few pauses. */
@@ -48,7 +52,9 @@ export class TransferPacer {
     return this.#pauseMs > SLICE_MS;
   }
 
-  /** Returns how long the next step of a transfer must wait. All transfers of a node pause at the same time. */
+  /**
+   * Returns how long the next step of a transfer must wait. All transfers of a node pause at the same time.
+   */
   waitMs(): Millis {
     const now = this.#clock.now();
     if (now >= this.#sliceBeginsAt + SLICE_MS) {

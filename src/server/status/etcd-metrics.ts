@@ -1,4 +1,7 @@
-/** The metrics that etcd's usual alerts and dashboards use. They show the node's own counters under etcd's names. */
+/**
+ * The metrics that etcd's usual alerts and dashboards use. They show the node's own counters under etcd's
+ * names.
+ */
 
 import type { NodeStatus } from '../../admin/status.ts';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
@@ -30,10 +33,15 @@ const GRPC_CODE_NAMES = [
   'Unauthenticated',
 ] as const;
 
-/** These codes are exported as 0 from the start, because dashboards sum over them, and a sum of nothing is no data. */
+/**
+ * These codes are exported as 0 from the start, because dashboards sum over them, and a sum of nothing is no
+ * data.
+ */
 const PRESET_CODES: ReadonlySet<string> = new Set(['OK', 'Unavailable']);
 
-/** While the heap is emptier than this, the server code may be most of it, so it says little about the keys. */
+/**
+ * While the heap is emptier than this, the server code may be most of it, so it says little about the keys.
+ */
 const MIN_SIGNIFICANT_HEAP_SHARE = 0.5;
 
 /** A metric of Quorate's own table under a second name. */
@@ -205,8 +213,8 @@ function storeBytes({ values }: Pick<NodeStatus, 'values'>): number {
 }
 
 /**
- * Estimates the size of a full store, because Quorate has no quota. etcd's alerts divide the size by it, so the quotient
- * is the share of whichever is fuller, the disk or the heap. Returns null if neither is known.
+ * Estimates the size of a full store, because Quorate has no quota. etcd's alerts divide the size by it, so
+ * the quotient is the share of whichever is fuller, the disk or the heap. Returns null if neither is known.
  *
  *   size     free above the reserve    heap, of the level at which writes are rejected    quota
  *   1 GB     9 GB                      10 %                                              10 GB

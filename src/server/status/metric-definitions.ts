@@ -1,4 +1,7 @@
-/** The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay stable. */
+/**
+ * The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay
+ * stable.
+ */
 import { SERVICE_ERROR_CODES } from '../../admin/activity.ts';
 import type { NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { histogramSamples, type MetricFamily, type MetricSample } from '../runtime/metrics/exposition.ts';
@@ -395,8 +398,8 @@ function tolerableVoterFailures({ members }: NodeStatus): number {
 }
 
 /**
- * Returns a counter for each error code. Those of `presetCodes` are exported as 0 from the start, because Prometheus
- * cannot see the increase with which a counter first appears.
+ * Returns a counter for each error code. Those of `presetCodes` are exported as 0 from the start, because
+ * Prometheus cannot see the increase with which a counter first appears.
  */
 function samplesByCode(
   counts: ReadonlyMap<string, number>,

@@ -1,4 +1,7 @@
-/** Decides which queues get series of their own. Clients choose the names, so their number and length are bounded here. */
+/**
+ * Decides which queues get series of their own. Clients choose the names, so their number and length are
+ * bounded here.
+ */
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { QueueDepth, QueueDepths } from '../../kv/queues/queue-depths.ts';
 import { keyAfter } from '../../kv/tables/key-text.ts';

@@ -1,6 +1,7 @@
 /**
- * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the etcd API all
- * use these checks. Ready means that the node serves current data, and that an operator may take down the next node.
+ * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the
+ * etcd API all use these checks. Ready means that the node serves current data, and that an operator may take
+ * down the next node.
  */
 
 import type { NodeStatus } from '../../admin/status.ts';
@@ -82,14 +83,14 @@ function lagReason(status: Readiness, maxLagMs: number | null): string | null {
   }
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
-  // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
-  // own message, because it ends by itself and normally affects all nodes immediately.
+  // The state digest is empty while the state machine is applying an operation on many keys. The resulting
+  // lag gets its own message, because it ends by itself and normally affects all nodes immediately.
   return status.digest === '' ? `${lag} entries blocked by a bulk operation` : `${lag} entries behind`;
 }
 
 /**
- * Whether this node knows that a final membership with its vote is committed, and has not seen its removal begin. In
- * this example D replaces C, which has lost its data:
+ * Whether this node knows that a final membership with its vote is committed, and has not seen its removal
+ * begin. In this example D replaces C, which has lost its data:
  *
  *   newest committed membership    D has a vote    if A is lost now
  *   ABC, and D as a learner        no              B and D are no majority of ABC
@@ -107,8 +108,8 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
 }
 
 /**
- * Whether this node is a committed member that need not vote: there is a placement, or it awaits a promotion. False while it
- * replaces a voter with its name, for the reason above, and once its removal has begun.
+ * Whether this node is a committed member that need not vote: there is a placement, or it awaits a promotion.
+ * False while it replaces a voter with its name, for the reason above, and once its removal has begun.
  */
 export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, commitIndex } = raft.status();

@@ -1,4 +1,7 @@
-/** Runs the checks of the next start (node/next-start.ts) one at a time, and only while clients ask for their result. */
+/**
+ * Runs the checks of the next start (node/next-start.ts) one at a time, and only while clients ask for their
+ * result.
+ */
 
 import type { StartProblem } from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';

@@ -35,7 +35,9 @@ const TRANSLATORS = [httpTranslator, createEtcdTranslator('grpc'), createEtcdTra
 export interface AccessClientDeps extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
   readonly invariants: AccessInvariants;
-  /** False during a fault and shortly after it. Then a deposed leader may reject a write by outdated rules. */
+  /**
+   * False during a fault and shortly after it. Then a deposed leader may reject a write by outdated rules.
+   */
   readonly isFaultFree: boolean;
   readonly isOver: boolean;
   tokenOf(user: string): string;

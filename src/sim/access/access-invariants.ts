@@ -1,7 +1,7 @@
 /**
- * Follows the committed log with a model of the access rules, and checks the nodes' states and responses against it. The
- * model knows only what the operator uses: each user has a role of the same name, and each grant is for one of `ACCESS_TEST_KEYS`.
- * The sender of a write is taken from its client, not from the log.
+ * Follows the committed log with a model of the access rules, and checks the nodes' states and responses
+ * against it. The model knows only what the operator uses: each user has a role of the same name, and each
+ * grant is for one of `ACCESS_TEST_KEYS`. The sender of a write is taken from its client, not from the log.
  */
 import { decodeChanges } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
@@ -22,7 +22,10 @@ const READS = 'a read or watch shows only a state in which its client has the pe
 const GRANTS = 'a granted permission is not rejected';
 const ADMISSION = 'a node serves no state from before it became a member';
 
-/** A client, as the node `member` has let it in. `tokenId` is null if the node needed no login and ignored the token. */
+/**
+ * A client, as the node `member` has let it in. `tokenId` is null if the node needed no login and ignored the
+ * token.
+ */
 export interface ObservedLogin {
   readonly member: MemberId;
   readonly user: string;
@@ -173,7 +176,9 @@ function allows(
   );
 }
 
-/** A change that a node rejects, such as the revocation of a missing permission, has no effect here either. */
+/**
+ * A change that a node rejects, such as the revocation of a missing permission, has no effect here either.
+ */
 function changed(rules: Rules, change: AccessChange): Rules {
   const tokenIds = new Set(rules.tokenIds);
   const permissions = new Map(rules.permissions);

@@ -1,6 +1,6 @@
 /**
- * One run with changing rules. An operator switches the rules on and off, grants and revokes permissions, and replaces
- * tokens. Meanwhile nodes crash, sleep and are cut off, and one loses its directory and joins again.
+ * One run with changing rules. An operator switches the rules on and off, grants and revokes permissions, and
+ * replaces tokens. Meanwhile nodes crash, sleep and are cut off, and one loses its directory and joins again.
  */
 import { encodeChanges } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';

@@ -1,6 +1,7 @@
 /**
- * A simulated client that increments one counter and determines the outcome of every increment. It retries an increment
- * that was not applied. If the outcome is unknown, it sends `resolve` requests until the cluster reports the outcome.
+ * A simulated client that increments one counter and determines the outcome of every increment. It retries an
+ * increment that was not applied. If the outcome is unknown, it sends `resolve` requests until the cluster
+ * reports the outcome.
  */
 
 import type { RequestPayload } from '../../client/engine/rules/request-payload.ts';
@@ -16,8 +17,8 @@ import type { RandomStream } from '../kernel/random.ts';
 
 export const COUNTER_KEY: Uint8Array = Buffer.from('counter');
 /**
- * The request timeouts, of which each increment picks one at random. The shortest should expire before the SDK retries
- * the request, which leaves the outcome of the increment unknown.
+ * The request timeouts, of which each increment picks one at random. The shortest should expire before the
+ * SDK retries the request, which leaves the outcome of the increment unknown.
  */
 const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
 const RESOLVE_TIMEOUT_MS = 5_000;
@@ -26,7 +27,9 @@ const PAUSE_MS = 50;
 export interface IncrementCounts {
   /** The values that the increments returned. */
   readonly values: bigint[];
-  /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
+  /**
+   * The number of increments whose outcome was unknown at first and was then resolved by asking the cluster.
+   */
   resolved: number;
   /** The number of increments that were not applied and were retried. */
   again: number;

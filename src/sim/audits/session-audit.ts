@@ -1,7 +1,7 @@
 /**
- * Checks that writes in client sessions take effect exactly once. Clients increment one counter while the simulator
- * drops responses and kills the leader every five seconds. Afterwards the counter must equal the number of increments,
- * and the outcome of every increment must be known.
+ * Checks that writes in client sessions take effect exactly once. Clients increment one counter while the
+ * simulator drops responses and kills the leader every five seconds. Afterwards the counter must equal the
+ * number of increments, and the outcome of every increment must be known.
  *
  *   requested   1   2   3        the response to 2 is lost, and 2 is sent again to another node
  *   the log     1   2   2   3    the responses are 1, 2, 2, 3
@@ -50,7 +50,9 @@ export interface SessionAudit {
   readonly kills: number;
   /** The number of duplicate increments that retries added to the log. The state machine must ignore them. */
   readonly copies: number;
-  /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
+  /**
+   * The number of increments whose outcome was unknown at first and was then resolved by asking the cluster.
+   */
   readonly resolved: number;
 }
 
@@ -58,14 +60,17 @@ const MACHINES = 4;
 const CLIENTS_PER_MACHINE = 8;
 const DOWN_MS = 1_000;
 const SESSION_TTL_MS = 60_000;
-/** The virtual time allowed for each increment before the audit fails: about twenty times what an increment needs. */
+/**
+ * The virtual time allowed for each increment before the audit fails: about twenty times what an increment
+ * needs.
+ */
 const MAX_MS_PER_INCREMENT = 400;
 // Guarantees: SAFETY-3, SESSION-1
 const INVARIANT = 'each increment takes effect once';
 
 /**
- * Simulates a cluster and checks that every increment takes effect exactly once. Rejects with `InvariantViolation` if
- * an invariant is violated, or with any error that a node or the SDK throws.
+ * Simulates a cluster and checks that every increment takes effect exactly once. Rejects with
+ * `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws.
  */
 export async function auditSessions(options: SessionAuditOptions): Promise<SessionAudit> {
   return await new SessionAuditRun(options).run();
@@ -91,8 +96,9 @@ class SessionAuditRun implements SimulationContext {
   constructor(options: SessionAuditOptions) {
     this.#options = { lostPercent: 30, killEveryMs: 5_000, ...options };
     const { seed, nodes: size } = options;
-    // Use the default session limits instead of the low limits that `generatePlan` may choose. With low limits some clients
-    // get no session, and a client without a session cannot determine the outcome of its writes.
+    // Use the default session limits instead of the low limits that `generatePlan` may choose. With low
+    // limits some clients get no session, and a client without a session cannot determine the outcome of its
+    // writes.
     const own = { clients: MACHINES, faults: [], stateLimits: STATE_LIMITS };
     const plan = { ...generatePlan(seed, { size }), spares: 0, ...own };
     this.random = new RandomSource(seed);
@@ -172,8 +178,8 @@ class SessionAuditRun implements SimulationContext {
   }
 
   /**
-   * Counts the increment requests in an applied log entry. Each log index is counted only once, when the first node
-   * applies it. Other checks verify that all nodes apply the same entries.
+   * Counts the increment requests in an applied log entry. Each log index is counted only once, when the
+   * first node applies it. Other checks verify that all nodes apply the same entries.
    */
   #countLoggedIncrements(entry: Entry): void {
     if (entry.index <= this.#appliedThrough) return;
@@ -191,7 +197,8 @@ class SessionAuditRun implements SimulationContext {
     const { values, lost, resolved } = this.#counts;
     const { increments } = this.#options;
     if (lost.length > 0) this.#fail(`the results of ${lost.length} writes stay unknown: ${lost[0]}`);
-    // Each increment returns the new value of the counter, so the sorted responses must be 1, 2, 3, … without a gap.
+    // Each increment returns the new value of the counter, so the sorted responses must be 1, 2, 3, … without
+    // a gap.
     const missing = values
       .toSorted((a, b) => (a < b ? -1 : 1))
       .findIndex((value, at) => value !== BigInt(at) + 1n);

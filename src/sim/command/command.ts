@@ -1,4 +1,7 @@
-/** The command line of `npm run sim`. It uses the flag parsers and the output of `quorate`, but is no part of it. */
+/**
+ * The command line of `npm run sim`. It uses the flag parsers and the output of `quorate`, but is no part of
+ * it.
+ */
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 
 import { MAX_TIMER_MS } from '../../base/clock.ts';

@@ -42,7 +42,10 @@ function cpuSharesByDirectory({ nodes }: Profiler.Profile): readonly DirectoryCp
     .toSorted((a, b) => b.percent - a.percent);
 }
 
-/** Returns the group of a stack frame: a source directory such as `raft`, a package, the garbage collector, or Node.js. */
+/**
+ * Returns the group of a stack frame: a source directory such as `raft`, a package, the garbage collector, or
+ * Node.js.
+ */
 function directoryOfFrame(url: string, functionName: string): string {
   const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;

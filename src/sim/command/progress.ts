@@ -20,7 +20,9 @@ export class ProgressPrinter {
     return performance.now() - this.#startedAtMs;
   }
 
-  /** Shows that a seed is about to run. `position` is its position among all seeds of this command, from 1. */
+  /**
+   * Shows that a seed is about to run. `position` is its position among all seeds of this command, from 1.
+   */
   printSeedStart(seed: number, position: number, { total, tally, violations }: ProgressTotals): void {
     const nowMs = performance.now();
     const isTerminal = this.#stream.isTTY === true;

@@ -1,5 +1,6 @@
 /**
- * `npm run sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
+ * `npm run sim`: runs one seed after another, until the seed count or the time limit is reached or the user
+ * interrupts.
  */
 import { randomInt } from 'node:crypto';
 
@@ -90,7 +91,9 @@ class SeedRunner {
     return this.#total === null || index <= this.#total;
   }
 
-  /** Runs one seed, reports a violation if there is one, and returns the CPU time of the run in milliseconds. */
+  /**
+   * Runs one seed, reports a violation if there is one, and returns the CPU time of the run in milliseconds.
+   */
   async #runSeed(seed: number): Promise<number> {
     const whole = generatePlan(seed, this.#options);
     const faultIndexes = selectFaultIndexes(whole, this.#flags);

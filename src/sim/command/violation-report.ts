@@ -1,4 +1,6 @@
-/** Reports a simulation seed that violated an invariant, together with the faults that cause the violation. */
+/**
+ * Reports a simulation seed that violated an invariant, together with the faults that cause the violation.
+ */
 
 import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -14,7 +16,10 @@ import {
 import { toCliFaultName } from './fault-names.ts';
 import type { SimFlags } from './flags.ts';
 
-/** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
+/**
+ * Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole
+ * seed.
+ */
 const MAX_MINIMIZE_RUNS = 40;
 const TRACE_LINES = 60;
 
@@ -33,15 +38,18 @@ export interface ViolationReport {
 }
 
 export interface MinimizeHooks {
-  /** Whether the user has asked to stop. The report then has the faults that were found to be enough until then. */
+  /**
+   * Whether the user has asked to stop. The report then has the faults that were found to be enough until
+   * then.
+   */
   isStopped(): boolean;
   /** Shows the progress. */
   onProgress(line: string): void;
 }
 
 /**
- * Reruns a failed seed to find a minimal set of faults that reproduces the failure. `faultIndexes` lists the faults of
- * the failed run, as indexes into `whole.faults`.
+ * Reruns a failed seed to find a minimal set of faults that reproduces the failure. `faultIndexes` lists the
+ * faults of the failed run, as indexes into `whole.faults`.
  */
 export async function minimizeFailure(
   whole: RunPlan,
@@ -85,7 +93,10 @@ function beganBeforeViolation(plan: RunPlan, index: number, error: unknown): boo
   return fault !== undefined && (!(error instanceof InvariantViolation) || fault.atMs <= error.atMs);
 }
 
-/** Returns the command line that repeats the simulation of `seed`. It includes only the flags that affect the run. */
+/**
+ * Returns the command line that repeats the simulation of `seed`. It includes only the flags that affect the
+ * run.
+ */
 export function replayCommand(seed: number, faultIndexes: readonly number[] | null, flags: SimFlags): string {
   const { minutes, nodes, load, snapshots, watches, locks, extras, reads, protocols, faults } = flags;
   return [
@@ -118,8 +129,8 @@ async function rerunForTraceTail(plan: RunPlan): Promise<readonly string[]> {
   try {
     await runPlan(plan, { note });
   } catch (error) {
-    // Append the error of this rerun to the trace. With fewer faults, the violation may occur at another time or on
-    // another node than in the original run.
+    // Append the error of this rerun to the trace. With fewer faults, the violation may occur at another time
+    // or on another node than in the original run.
     lines.push(`!! ${messageOf(error).split('\n', 1)[0]}`);
   }
   return lines.slice(-TRACE_LINES);

@@ -1,7 +1,7 @@
 /**
- * Corrupts stored bytes with the effects that real corruption has on LevelDB (docs/internals/storage.md). A flipped bit in
- * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
- * read return a wrong value.
+ * Corrupts stored bytes with the effects that real corruption has on LevelDB (docs/internals/storage.md). A
+ * flipped bit in LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in
+ * a table file makes a read return a wrong value.
  */
 
 import { decodeStateRecord } from '../../storage/log/log-records.ts';
@@ -14,20 +14,22 @@ import { maxUndetectableBatches } from './undetectable-loss.ts';
 
 export type Corruption =
   | { readonly kind: 'bit flip'; readonly of: 'record' | 'newest block' | 'file' | 'snapshot' }
-  /** Removes one record from the log's database, as if LevelDB had skipped a corrupt block of a table file. */
+  /**
+   * Removes one record from the log's database, as if LevelDB had skipped a corrupt block of a table file.
+   */
   | { readonly kind: 'lost record' }
   /** Removes one recent write batch from the log's database but keeps the later batches. */
   | { readonly kind: 'hole' }
   | { readonly kind: 'lost tail'; readonly batches: number }
   /**
-   * Removes the newest write batches from the log's database. The node counts its durable batches in a separate
-   * watermark file. Afterwards the database has `behind` fewer batches than that file says.
+   * Removes the newest write batches from the log's database. The node counts its durable batches in a
+   * separate watermark file. Afterwards the database has `behind` fewer batches than that file says.
    */
   | { readonly kind: 'lost batches'; readonly behind: number }
   /**
-   * Removes enough of the newest write batches that the node must detect the loss: the most that it could overlook,
-   * plus `beyond` more. Also removes the snapshot files that were written since the first removed batch. Other files
-   * are left unchanged.
+   * Removes enough of the newest write batches that the node must detect the loss: the most that it could
+   * overlook, plus `beyond` more. Also removes the snapshot files that were written since the first removed
+   * batch. Other files are left unchanged.
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
@@ -73,7 +75,8 @@ function applyCorruption(device: DiskDevice, corruption: Corruption): boolean {
 
 function flipInRecord({ image, streams }: DiskDevice, of: 'record' | 'newest block'): boolean {
   if (image.records.size < MIN_RECORDS) return false;
-  // The database's last record holds the term and vote. The record before it is the newest block of log entries.
+  // The database's last record holds the term and vote. The record before it is the newest block of log
+  // entries.
   const newest = image.records.size - 2;
   const position = of === 'newest block' ? newest : pickRecordToCorrupt(streams, image.records.size);
   const record = image.records.at(position);
@@ -91,14 +94,14 @@ function flipInFile({ image, streams }: DiskDevice, isMeant: (name: string) => b
 }
 
 /**
- * The minimum number of records that a database must have for the simulator to corrupt it. If a database loses its only
- * record right after writing it, the node cannot tell the result from a new, empty database.
+ * The minimum number of records that a database must have for the simulator to corrupt it. If a database
+ * loses its only record right after writing it, the node cannot tell the result from a new, empty database.
  */
 const MIN_RECORDS = 2;
 
 /**
- * Draws the position of the record to corrupt. Half of the draws choose among the last three records, which were written
- * most recently, because real corruption is most likely there.
+ * Draws the position of the record to corrupt. Half of the draws choose among the last three records, which
+ * were written most recently, because real corruption is most likely there.
  */
 function pickRecordToCorrupt({ corruption }: DiskDevice['streams'], count: number): number {
   return corruption.chance(50) ? count - 1 - corruption.below(Math.min(3, count)) : corruption.below(count);
@@ -131,9 +134,10 @@ function loseTail({ journal }: DiskDevice, count: number): boolean {
 }
 
 /**
- * Removes the newest write batches from the log. It first removes the batches that the watermark file (the node's count
- * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
- * whose loss the node can detect. Does nothing if earlier corruption has destroyed the log's own count of batches.
+ * Removes the newest write batches from the log. It first removes the batches that the watermark file (the
+ * node's count of durable batches) does not count yet; the node cannot detect their loss. It then removes
+ * `behind` more batches, whose loss the node can detect. Does nothing if earlier corruption has destroyed the
+ * log's own count of batches.
  */
 function loseBatchesBelowWatermark(device: DiskDevice, behind: number): boolean {
   if (batchCountInLog(device.image) === null) return false;
@@ -156,8 +160,8 @@ function isLostWithLogTail(change: DiskChange): boolean {
 }
 
 /**
- * Returns the number of write batches that are in the log's database but are not yet counted in the watermark file (the
- * node's count of durable batches).
+ * Returns the number of write batches that are in the log's database but are not yet counted in the watermark
+ * file (the node's count of durable batches).
  */
 function countBatchesAboveWatermark({ image }: DiskDevice): number {
   const writes = batchCountInLog(image);
@@ -165,9 +169,9 @@ function countBatchesAboveWatermark({ image }: DiskDevice): number {
 }
 
 /**
- * Whether the log has lost batches that the watermark file counts. The file's newest slot may then be the only trace of
- * the loss. Corruption to that slot would hide it, because a node must take an unreadable slot for a torn write
- * (docs/reference/guarantees.md, "What is not guaranteed").
+ * Whether the log has lost batches that the watermark file counts. The file's newest slot may then be the
+ * only trace of the loss. Corruption to that slot would hide it, because a node must take an unreadable slot
+ * for a torn write (docs/reference/guarantees.md, "What is not guaranteed").
  */
 function lacksCountedBatches({ image }: DiskDevice): boolean {
   return (batchCountInLog(image) ?? 0) < batchCountInWatermark(image);
@@ -185,8 +189,8 @@ function batchCountInWatermark({ files }: DiskDevice['image']): number {
 }
 
 /**
- * Whether the last write batch stores only a term or vote, without log entries, and is already counted in the watermark
- * file (the node's count of durable batches).
+ * Whether the last write batch stores only a term or vote, without log entries, and is already counted in the
+ * watermark file (the node's count of durable batches).
  */
 export function endsInHardState(device: DiskDevice): boolean {
   const last = recentBatches(device.journal).at(-1)?.change;
@@ -194,8 +198,8 @@ export function endsInHardState(device: DiskDevice): boolean {
 }
 
 /**
- * Whether the last write batch contains log entries and is not yet counted in the watermark file (the node's count of
- * durable batches).
+ * Whether the last write batch contains log entries and is not yet counted in the watermark file (the node's
+ * count of durable batches).
  */
 export function endsInUnrecordedEntries(device: DiskDevice): boolean {
   const last = recentBatches(device.journal).at(-1)?.change;

@@ -1,5 +1,6 @@
 /**
- * Determines which of a process's writes are still on the simulated disk after the process has exited or crashed:
+ * Determines which of a process's writes are still on the simulated disk after the process has exited or
+ * crashed:
  *
  *   state of the write              exit or kill              power failure
  *   synced                          kept                      kept
@@ -48,8 +49,8 @@ function generateSurvivors({ streams, faults }: DiskDevice, count: number): read
 }
 
 /**
- * Returns the part of a write in progress that is on the disk after a crash: the whole write, a torn version of it, or
- * null if nothing was stored.
+ * Returns the part of a write in progress that is on the disk after a crash: the whole write, a torn version
+ * of it, or null if nothing was stored.
  */
 function survivingChange(
   device: DiskDevice,
@@ -60,14 +61,16 @@ function survivingChange(
   const isTorn = how === 'power cut' && device.streams.crash.chance(device.faults.tornPercent);
   if (change.kind === 'overwrite' && survives && isTorn) return tearWrite(device, change, change.content);
   if (change.kind === 'replace' && !survives && isTorn && change.content !== null) {
-    // A file is replaced by writing a temporary file, syncing it and renaming it. A power cut before the rename leaves
-    // the temporary file behind, complete or torn.
+    // A file is replaced by writing a temporary file, syncing it and renaming it. A power cut before the
+    // rename leaves the temporary file behind, complete or torn.
     return tearWrite(device, { ...change, name: temporaryName(change.name) }, change.content);
   }
   return survives ? change : null;
 }
 
-/** Returns a torn version of the write, as after a power failure: each sector has old, new or random bytes. */
+/**
+ * Returns a torn version of the write, as after a power failure: each sector has old, new or random bytes.
+ */
 function tearWrite(
   { streams, image, counts }: DiskDevice,
   change: Extract<DiskChange, { kind: 'overwrite' | 'replace' }>,

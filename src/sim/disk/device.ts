@@ -1,4 +1,6 @@
-/** The simulated storage device of one node: its stored data and its faults. It outlives the node's processes. */
+/**
+ * The simulated storage device of one node: its stored data and its faults. It outlives the node's processes.
+ */
 
 import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 import type { RandomSource } from '../kernel/random.ts';
@@ -61,7 +63,10 @@ export class DiskDevice {
     return isSlow ? slowMs : usualMs;
   }
 
-  /** Returns whether a sync must wait because the disk is stuck. If so, `goOn` is called when the disk recovers. */
+  /**
+   * Returns whether a sync must wait because the disk is stuck. If so, `goOn` is called when the disk
+   * recovers.
+   */
   deferIfStuck(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
     this.counts.increment('stuck sync');
@@ -76,8 +81,8 @@ export class DiskDevice {
   }
 
   /**
-   * Draws what will happen to a write. Each fault is drawn for every write, even if another fault takes precedence, so
-   * that disabling one fault does not shift the random numbers of the others.
+   * Draws what will happen to a write. Each fault is drawn for every write, even if another fault takes
+   * precedence, so that disabling one fault does not shift the random numbers of the others.
    */
   randomWriteOutcome(change: DiskChange): WriteOutcome {
     const isFailing = this.streams.writeError.chance(this.#faults.writeErrorPercent);
@@ -91,7 +96,8 @@ export class DiskDevice {
   }
 
   /**
-   * Whether the change needs free disk space. Removals need none, and neither do overwrites that keep the file size.
+   * Whether the change needs free disk space. Removals need none, and neither do overwrites that keep the
+   * file size.
    */
   #takesSpace(change: DiskChange): boolean {
     if (change.kind === 'replace') return change.content !== null;
@@ -101,7 +107,8 @@ export class DiskDevice {
   }
 
   /**
-   * Applies a write to the disk with the outcome `outcome`. Returns the error to report to the process; null for none.
+   * Applies a write to the disk with the outcome `outcome`. Returns the error to report to the process; null
+   * for none.
    */
   applyWriteWithOutcome(change: DiskChange, outcome: WriteOutcome): Error | null {
     switch (outcome) {
@@ -147,8 +154,8 @@ export class DiskDevice {
   }
 
   /**
-   * Simulates a misdirected write. Returns the change with a wrong target: one of its records overwrites another
-   * record, or its file content goes to another offset. The intended target keeps its old content.
+   * Simulates a misdirected write. Returns the change with a wrong target: one of its records overwrites
+   * another record, or its file content goes to another offset. The intended target keeps its old content.
    */
   #misdirect(change: DiskChange): DiskChange {
     if (change.kind === 'batch' && change.puts.length > 0 && this.image.records.size > 0) {
@@ -174,12 +181,15 @@ export class DiskDevice {
   }
 }
 
-/** The unit in which a disk writes. After a power failure a sector has its old content, its new one, or garbage. */
+/**
+ * The unit in which a disk writes. After a power failure a sector has its old content, its new one, or
+ * garbage.
+ */
 export const SECTOR_BYTES = 512;
 
 /**
- * Returns the change that reaches the disk when a write fails. If the write replaces a file, the new content is left in
- * the temporary file, which is never renamed.
+ * Returns the change that reaches the disk when a write fails. If the write replaces a file, the new content
+ * is left in the temporary file, which is never renamed.
  */
 function toTempFileChange(change: DiskChange): DiskChange {
   return change.kind === 'replace' ? { ...change, name: temporaryName(change.name) } : change;

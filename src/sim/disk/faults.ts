@@ -1,7 +1,7 @@
 /**
- * The fault settings of a simulated disk. They are plain data, so the simulator can change them while nodes run, and
- * can disable single faults to minimize a failing run. Each percentage is a share of disk operations and may have two
- * decimals.
+ * The fault settings of a simulated disk. They are plain data, so the simulator can change them while nodes
+ * run, and can disable single faults to minimize a failing run. Each percentage is a share of disk operations
+ * and may have two decimals.
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
@@ -20,27 +20,32 @@ export interface DiskFaults {
   /** The percentage of reads that fail with EIO. */
   readonly readErrorPercent: number;
   /**
-   * The percentage of writes whose sync fails with EIO. The next process still finds the written data in the page
-   * cache, but a power failure may lose it (Rebello et al., USENIX ATC 2020).
+   * The percentage of writes whose sync fails with EIO. The next process still finds the written data in the
+   * page cache, but a power failure may lose it (Rebello et al., USENIX ATC 2020).
    */
   readonly writeErrorPercent: number;
   /**
-   * If true, the disk is full and writes fail with ENOSPC. After one such failure, LevelDB acknowledges later writes
-   * but loses them at the next start (docs/internals/storage.md).
+   * If true, the disk is full and writes fail with ENOSPC. After one such failure, LevelDB acknowledges later
+   * writes but loses them at the next start (docs/internals/storage.md).
    */
   readonly full: boolean;
   /** The percentage of writes that are acknowledged but never stored. */
   readonly lostWritePercent: number;
   /** The percentage of writes that land at the wrong place and overwrite other data. */
   readonly misdirectedWritePercent: number;
-  /** If true, syncs report success without making data durable, so a power failure may lose acknowledged writes. */
+  /**
+   * If true, syncs report success without making data durable, so a power failure may lose acknowledged
+   * writes.
+   */
   readonly lying: boolean;
   /**
-   * Which unsynced writes survive a power failure: a prefix of them, or any subset. A LevelDB batch always survives as
-   * a whole or not at all.
+   * Which unsynced writes survive a power failure: a prefix of them, or any subset. A LevelDB batch always
+   * survives as a whole or not at all.
    */
   readonly unsynced: 'prefix' | 'subset';
-  /** The percentage of file writes in progress that a power failure tears, leaving old, new or random sectors. */
+  /**
+   * The percentage of file writes in progress that a power failure tears, leaving old, new or random sectors.
+   */
   readonly tornPercent: number;
 }
 
@@ -108,8 +113,8 @@ export class DiskFaultCounts {
 }
 
 /**
- * The random number streams of one disk. Each fault has its own stream, so that disabling one fault does not change
- * when the other faults occur.
+ * The random number streams of one disk. Each fault has its own stream, so that disabling one fault does not
+ * change when the other faults occur.
  */
 export class DiskRandomStreams {
   readonly latency: RandomStream;

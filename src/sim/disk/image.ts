@@ -1,6 +1,7 @@
 /**
- * A disk image holds the stored data of one data directory: the records of the log's database, and the other files.
- * Applying a `DiskChange` to an image returns the inverse change, so that any subset of recent changes can be undone.
+ * A disk image holds the stored data of one data directory: the records of the log's database, and the other
+ * files. Applying a `DiskChange` to an image returns the inverse change, so that any subset of recent changes
+ * can be undone.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
@@ -33,7 +34,10 @@ export class DiskImage {
   hasLog = false;
   records = new OrderedRecords();
   readonly files = new Map<string, Uint8Array>();
-  /** The file buffers that were allocated with spare capacity, so that a growing file is not copied on every append. */
+  /**
+   * The file buffers that were allocated with spare capacity, so that a growing file is not copied on every
+   * append.
+   */
   readonly #growableBuffers = new WeakSet<ArrayBufferLike>();
 
   /** Returns an independent copy of the image. The copy shares only immutable records with the original. */
@@ -50,13 +54,17 @@ export class DiskImage {
     this.copyLogFrom(other);
   }
 
-  /** Replaces this image's log database with a copy of the other image's. The other files stay as they are. */
+  /**
+   * Replaces this image's log database with a copy of the other image's. The other files stay as they are.
+   */
   copyLogFrom(other: DiskImage): void {
     this.hasLog = other.hasLog;
     this.records = other.records.copy();
   }
 
-  /** Applies the change and returns its inverse. A write into a directory that does not exist has no effect. */
+  /**
+   * Applies the change and returns its inverse. A write into a directory that does not exist has no effect.
+   */
   apply(change: DiskChange): DiskChange {
     switch (change.kind) {
       case 'directory':
@@ -81,7 +89,10 @@ export class DiskImage {
     }
   }
 
-  /** Flips one bit of the record at `position`. `bit` counts through the bits of the key, then those of the value. */
+  /**
+   * Flips one bit of the record at `position`. `bit` counts through the bits of the key, then those of the
+   * value.
+   */
   flipRecordBit(position: number, bit: number): void {
     const record = this.records.at(position);
     if (record === undefined) throw new RangeError(`there is no record ${position}`);
@@ -135,7 +146,10 @@ export class DiskImage {
     return { kind: 'overwrite', name, offset, content: old };
   }
 
-  /** Returns a longer version of `file`, with `content` written at `offset`. The original `file` is not modified. */
+  /**
+   * Returns a longer version of `file`, with `content` written at `offset`. The original `file` is not
+   * modified.
+   */
   #extendFile(file: Uint8Array, offset: number, content: Uint8Array): Uint8Array {
     const end = offset + content.length;
     const hasCapacity =

@@ -1,6 +1,7 @@
 /**
- * The journal is an undo log of the recent changes to a simulated disk. The simulator undoes unsynced changes to
- * simulate a power failure. It undoes synced changes to simulate a faulty disk that loses acknowledged data.
+ * The journal is an undo log of the recent changes to a simulated disk. The simulator undoes unsynced changes
+ * to simulate a power failure. It undoes synced changes to simulate a faulty disk that loses acknowledged
+ * data.
  */
 import type { DiskChange, DiskImage } from './image.ts';
 
@@ -42,16 +43,16 @@ export class UndoJournal {
   }
 
   /**
-   * Marks all unsynced changes as synced. This models a journaling file system, where syncing one file also makes all
-   * earlier changes durable.
+   * Marks all unsynced changes as synced. This models a journaling file system, where syncing one file also
+   * makes all earlier changes durable.
    */
   sync(): void {
     for (const entry of this.#entries) if (entry.syncState === 'unsynced') entry.syncState = 'synced';
   }
 
   /**
-   * Undoes every change for which `isKept` returns false, even if later changes are kept. Returns the number of undone
-   * changes.
+   * Undoes every change for which `isKept` returns false, even if later changes are kept. Returns the number
+   * of undone changes.
    */
   undoAllExcept(isKept: (entry: Readonly<JournalEntry>) => boolean): number {
     const entries = this.#entries;
@@ -63,7 +64,10 @@ export class UndoJournal {
     return entries.length - kept.length;
   }
 
-  /** Clears the undo log. Call this after the image was changed directly, which makes the stored inverses invalid. */
+  /**
+   * Clears the undo log. Call this after the image was changed directly, which makes the stored inverses
+   * invalid.
+   */
   clear(): void {
     this.#entries = [];
   }

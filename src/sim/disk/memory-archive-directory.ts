@@ -19,7 +19,10 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
   readonly snapshots: Map<string, MemorySnapshot>;
   /** The names of the snapshots whose check fails. */
   readonly corruptSnapshots = new Set<string>();
-  /** Is called before each change. It returns null, or how much of the change is done before it fails, from 0 to 1. */
+  /**
+   * Is called before each change. It returns null, or how much of the change is done before it fails, from 0
+   * to 1.
+   */
   randomFailure: () => number | null = () => null;
 
   constructor(original?: MemoryArchiveDirectory) {

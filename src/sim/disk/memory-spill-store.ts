@@ -1,6 +1,6 @@
 /**
- * An in-memory replacement for the scratch file to which a node spills values when it exceeds its memory budget.
- * Simulated nodes have a tiny budget, so that they exercise this path. Reading a freed block throws.
+ * An in-memory replacement for the scratch file to which a node spills values when it exceeds its memory
+ * budget. Simulated nodes have a tiny budget, so that they exercise this path. Reading a freed block throws.
  */
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 

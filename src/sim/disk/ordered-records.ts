@@ -1,6 +1,6 @@
 /**
- * A sorted array of records, ordered by key. Inserting is cheap, because a log writes at or near the end. Keys are
- * converted to strings for comparison, because V8 compares strings faster than byte arrays.
+ * A sorted array of records, ordered by key. Inserting is cheap, because a log writes at or near the end.
+ * Keys are converted to strings for comparison, because V8 compares strings faster than byte arrays.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 
@@ -27,7 +27,9 @@ export class OrderedRecords {
     return this.#rows.length;
   }
 
-  /** Returns a shallow copy. Sharing the records is safe, because a record is never changed, only replaced. */
+  /**
+   * Returns a shallow copy. Sharing the records is safe, because a record is never changed, only replaced.
+   */
   copy(): OrderedRecords {
     return new OrderedRecords(this.#rows);
   }

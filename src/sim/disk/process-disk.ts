@@ -1,6 +1,6 @@
 /**
- * The simulated disk as one process sees it. Every operation completes asynchronously, in a later simulation event. If
- * the process exits or crashes, its pending operations never complete.
+ * The simulated disk as one process sees it. Every operation completes asynchronously, in a later simulation
+ * event. If the process exits or crashes, its pending operations never complete.
  */
 
 import { corruptError, directoryLockedError } from '../../storage/contract/errors.ts';
@@ -47,7 +47,9 @@ export interface DiskWriteStage {
 }
 
 export class ProcessDisk implements Disk {
-  /** Called at each stage of a durable operation. The handler may crash the process there by calling `detach`. */
+  /**
+   * Called at each stage of a durable operation. The handler may crash the process there by calling `detach`.
+   */
   onStep: (step: DiskWriteStage) => void = () => {};
   readonly #device: DiskDevice;
   readonly #kernel: Kernel;
@@ -74,8 +76,8 @@ export class ProcessDisk implements Disk {
   }
 
   /**
-   * Detaches a process that has exited or crashed: releases its database lock and decides which of its unfinished
-   * writes survive. The process's pending operations never complete. Further calls have no effect.
+   * Detaches a process that has exited or crashed: releases its database lock and decides which of its
+   * unfinished writes survive. The process's pending operations never complete. Further calls have no effect.
    */
   detach(how: TerminationKind): void {
     if (this.#isDetached) return;
@@ -87,8 +89,8 @@ export class ProcessDisk implements Disk {
   }
 
   /**
-   * Writes and syncs a change. `outcome` is the outcome that was drawn for this write. Calls `done` after the sync
-   * latency, with an error if that outcome is a failure.
+   * Writes and syncs a change. `outcome` is the outcome that was drawn for this write. Calls `done` after the
+   * sync latency, with an error if that outcome is a failure.
    */
   change(change: DiskChange, outcome: WriteOutcome, done: WriteCallback): void {
     const inFlight: InFlightWrite = {
@@ -112,7 +114,10 @@ export class ProcessDisk implements Disk {
     });
   }
 
-  /** Calls `compute` after `delayMs` and resolves with its result. Never settles if the process has ended by then. */
+  /**
+   * Calls `compute` after `delayMs` and resolves with its result. Never settles if the process has ended by
+   * then.
+   */
   after<T>(delayMs: number, compute: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#isDetached) return;
@@ -137,14 +142,15 @@ export class ProcessDisk implements Disk {
     this.#inFlight.delete(inFlight);
     const error = this.#device.applyWriteWithOutcome(inFlight.change, inFlight.outcome);
     if (!this.#reportStep(inFlight, 'completes')) return;
-    // `done` may settle a promise, so tell the simulation kernel to run promise callbacks before its next event.
+    // `done` may settle a promise, so tell the simulation kernel to run promise callbacks before its next
+    // event.
     this.#kernel.expectMicrotasks();
     done(error);
   }
 
   /**
-   * Reports a stage of a write to the `onStep` handler, which may crash the process. Returns whether the process is
-   * still alive afterwards.
+   * Reports a stage of a write to the `onStep` handler, which may crash the process. Returns whether the
+   * process is still alive afterwards.
    */
   #reportStep({ change, isTruncation }: InFlightWrite, moment: DiskWriteStage['moment']): boolean {
     const isSnapshotFile = 'name' in change && snapshotIdFromFileName(change.name) !== null;
@@ -153,10 +159,13 @@ export class ProcessDisk implements Disk {
   }
 }
 
-/** Whether the change deletes the newest block of log entries. A log truncation does; a compaction does not. */
+/**
+ * Whether the change deletes the newest block of log entries. A log truncation does; a compaction does not.
+ */
 function deletesNewestBlock({ records }: DiskImage, change: DiskChange): boolean {
   if (change.kind !== 'batch' || change.deletes.length === 0) return false;
-  // The database's last record holds the term and vote. The record before it is the newest block of log entries.
+  // The database's last record holds the term and vote. The record before it is the newest block of log
+  // entries.
   const newest = records.at(records.size - 2);
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
@@ -208,7 +217,9 @@ class SimulatedDirectory implements DirectoryHandle {
     return this.#process.after(this.#device.randomReadLatencyMs(), () => []);
   }
 
-  /** Opens the log's database. LevelDB writes and syncs when it opens, so opening is subject to write faults. */
+  /**
+   * Opens the log's database. LevelDB writes and syncs when it opens, so opening is subject to write faults.
+   */
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
     await this.#process.after(device.randomReadLatencyMs(), () => {
@@ -228,8 +239,9 @@ class SimulatedDirectory implements DirectoryHandle {
   }
 
   /**
-   * Simulates moving a corrupt directory's data into its `lost` subdirectory. The simulation keeps only the identity file
-   * in that subdirectory, and deletes all other data. A file with the name of the subdirectory stands for the subdirectory.
+   * Simulates moving a corrupt directory's data into its `lost` subdirectory. The simulation keeps only the
+   * identity file in that subdirectory, and deletes all other data. A file with the name of the subdirectory
+   * stands for the subdirectory.
    */
   async quarantineData(): Promise<void> {
     const device = this.#device;
@@ -240,7 +252,8 @@ class SimulatedDirectory implements DirectoryHandle {
       );
     });
     const identity = device.image.files.get(IDENTITY_FILE);
-    // The simulated disk cannot rename, so the file that stands for the unfinished directory holds its final name.
+    // The simulated disk cannot rename, so the file that stands for the unfinished directory holds its final
+    // name.
     const begun = identity === undefined ? device.image.files.get(UNFINISHED_LOST_DIRECTORY) : undefined;
     const dir =
       begun === undefined ? nextLostDirectory([...device.image.files.keys()]) : Buffer.from(begun).toString();
@@ -298,7 +311,10 @@ class SimulatedFiles implements FileEngine {
     return this.#process.writeAsync({ kind: 'replace', name, content: null });
   }
 
-  /** Writes into an existing file. `content` is not copied, so the caller must leave it unchanged until `done`. */
+  /**
+   * Writes into an existing file. `content` is not copied, so the caller must leave it unchanged until
+   * `done`.
+   */
   overwrite(name: string, offset: number, content: Uint8Array, done: WriteCallback): void {
     const change: DiskChange = { kind: 'overwrite', name, offset, content };
     const isThere = this.#device.image.files.has(name);

@@ -30,7 +30,10 @@ export class SimulatedDisk {
     this.#device = new DiskDevice(name, random);
   }
 
-  /** Returns the disk for a new process. Two processes may use it at the same time, but only one can open the log. */
+  /**
+   * Returns the disk for a new process. Two processes may use it at the same time, but only one can open the
+   * log.
+   */
   attach(kernel: Kernel): ProcessDisk {
     return new ProcessDisk(this.#device, kernel);
   }
@@ -40,8 +43,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Changes the fault settings for future operations. Operations in progress keep the outcome that was already drawn
-   * for them. Setting `stuck` to false releases the blocked syncs.
+   * Changes the fault settings for future operations. Operations in progress keep the outcome that was
+   * already drawn for them. Setting `stuck` to false releases the blocked syncs.
    */
   setFaults(faults: Partial<DiskFaults>): void {
     this.#device.setFaults(faults);
@@ -52,7 +55,9 @@ export class SimulatedDisk {
     return this.#device.counts;
   }
 
-  /** True if a read or write on this disk has ever failed. A process on such a disk may exit with IO_FAILED. */
+  /**
+   * True if a read or write on this disk has ever failed. A process on such a disk may exit with IO_FAILED.
+   */
   get hasFailedIo(): boolean {
     return IO_ERROR_KINDS.some((kind) => this.injectedFaultCounts.of(kind) > 0);
   }
@@ -63,24 +68,24 @@ export class SimulatedDisk {
   }
 
   /**
-   * True if the log's last write batch stores only a term or vote, without entries, and is already counted in the
-   * watermark file (the node's count of durable batches).
+   * True if the log's last write batch stores only a term or vote, without entries, and is already counted in
+   * the watermark file (the node's count of durable batches).
    */
   get endsInHardState(): boolean {
     return endsInHardState(this.#device);
   }
 
   /**
-   * True if the log's last write batch contains entries and is not yet counted in the watermark file (the node's count
-   * of durable batches).
+   * True if the log's last write batch contains entries and is not yet counted in the watermark file (the
+   * node's count of durable batches).
    */
   get endsInUnrecordedEntries(): boolean {
     return endsInUnrecordedEntries(this.#device);
   }
 
   /**
-   * True if the node's identity file is intact and names the node's cluster. The node can then recover lost data from
-   * its peers.
+   * True if the node's identity file is intact and names the node's cluster. The node can then recover lost
+   * data from its peers.
    */
   get knowsItsCluster(): boolean {
     return (this.identity?.genesis ?? null) !== null;
@@ -91,7 +96,10 @@ export class SimulatedDisk {
     return readIdentity(this.#device.image);
   }
 
-  /** Returns the name of the directory (`lost`, `lost.2`, …) that has the former data of this member; null if there is none. */
+  /**
+   * Returns the name of the directory (`lost`, `lost.2`, …) that has the former data of this member; null if
+   * there is none.
+   */
   lostDirectoryOf(member: MemberId): string | null {
     const { image } = this.#device;
     const found = filterLostDirectories([...image.files.keys()]).find((dir) => {
@@ -106,7 +114,9 @@ export class SimulatedDisk {
     return this.#device.image.files.get(name);
   }
 
-  /** Returns a copy of the directory's current content, for use as a backup or as a clone for another node. */
+  /**
+   * Returns a copy of the directory's current content, for use as a backup or as a clone for another node.
+   */
   snapshot(): DiskImage {
     return this.#device.image.copy();
   }

@@ -14,7 +14,9 @@ const PAGE_RECORDS = 1_000;
 /** The process that has opened the database. */
 export interface EngineProcess {
   change(change: DiskChange, outcome: WriteOutcome, done: BatchCallback): void;
-  /** Calls `result` after `ms` and resolves with its value. Never settles if the process has ended by then. */
+  /**
+   * Calls `result` after `ms` and resolves with its value. Never settles if the process has ended by then.
+   */
   after<T>(ms: number, result: () => T): Promise<T>;
 }
 
@@ -24,9 +26,9 @@ export class SimulatedEngine implements KeyValueEngine {
   #isWriting = false;
   #isClosed = false;
   /**
-   * The cause of the first write failure; null if no write has failed. It decides how later writes behave, as in
-   * LevelDB (docs/internals/storage.md). After a failed sync, writes are rejected. After a "disk full" error, writes are
-   * acknowledged but lost at the next start.
+   * The cause of the first write failure; null if no write has failed. It decides how later writes behave, as
+   * in LevelDB (docs/internals/storage.md). After a failed sync, writes are rejected. After a "disk full"
+   * error, writes are acknowledged but lost at the next start.
    */
   #failed: 'write error' | 'no space' | null = null;
 

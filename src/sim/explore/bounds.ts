@@ -8,7 +8,9 @@ export function memberIdsOf(letters: NodeLetters): readonly MemberId[] {
   return letters.split('').map((letter) => asMemberId(`node${letter}`));
 }
 
-/** One step toward a prepared state. Steps run on the real Raft core, so a prepared state is always reachable. */
+/**
+ * One step toward a prepared state. Steps run on the real Raft core, so a prepared state is always reachable.
+ */
 export type SetupStep =
   | readonly [action: 'campaign' | 'heartbeat' | 'propose' | 'persist', node: NodeLetters]
   | readonly [action: 'reconfigure', node: NodeLetters, voters: NodeLetters]
@@ -20,8 +22,8 @@ export type SetupStep =
   | readonly [action: 'dropMessages'];
 
 /**
- * The limits of an exhaustive state-space exploration of the Raft core. Each count limits how often one kind of event
- * may occur in a single sequence of events.
+ * The limits of an exhaustive state-space exploration of the Raft core. Each count limits how often one kind
+ * of event may occur in a single sequence of events.
  */
 export interface ExplorationBounds {
   readonly nodes: 2 | 3 | 4;
@@ -29,7 +31,10 @@ export interface ExplorationBounds {
   readonly voters?: NodeLetters;
   /** The steps that lead to the first explored state. They count toward no limit. */
   readonly setup?: readonly SetupStep[];
-  /** After the setup, two nodes are connected only if one of these groups has both. By default all are connected. */
+  /**
+   * After the setup, two nodes are connected only if one of these groups has both. By default all are
+   * connected.
+   */
   readonly partition?: readonly NodeLetters[];
   /** The nodes whose election timers may fire after the setup; all nodes by default. */
   readonly candidates?: NodeLetters;
@@ -39,7 +44,10 @@ export interface ExplorationBounds {
   readonly reconfigurations: number;
   /** The maximum number of linearizable reads (ReadIndex). */
   readonly reads: number;
-  /** The maximum number of requested leadership transfers. One times out at the third heartbeat after its start. */
+  /**
+   * The maximum number of requested leadership transfers. One times out at the third heartbeat after its
+   * start.
+   */
   readonly transfers: number;
   /** The highest Raft term to explore. States with a higher term are skipped. */
   readonly maxTerm: number;
@@ -50,15 +58,17 @@ export interface ExplorationBounds {
   /** The maximum number of times that a leader's heartbeat timer fires. */
   readonly heartbeats: number;
   /**
-   * The maximum number of crashes, each followed by a restart. For each crash, the exploration tries every number of
-   * unsynced writes that could have reached the disk.
+   * The maximum number of crashes, each followed by a restart. For each crash, the exploration tries every
+   * number of unsynced writes that could have reached the disk.
    */
   readonly crashes: number;
-  /** The maximum number of duplicate message deliveries. Message loss has no limit: any message may be lost. */
+  /**
+   * The maximum number of duplicate message deliveries. Message loss has no limit: any message may be lost.
+   */
   readonly repeats: number;
   /**
-   * The maximum number of catch-ups. In a catch-up, a node whose pre-vote was rejected because its log is behind
-   * fetches the missing entries from a peer (raft/elections/catch-up.ts).
+   * The maximum number of catch-ups. In a catch-up, a node whose pre-vote was rejected because its log is
+   * behind fetches the missing entries from a peer (raft/elections/catch-up.ts).
    */
   readonly catchUps: number;
 }

@@ -6,7 +6,10 @@ interface Step extends NodeTransition {
   readonly what: ExploredNodeEvent;
 }
 
-/** Situations that an exploration can reach. Finding no violation says nothing about those that it did not reach. */
+/**
+ * Situations that an exploration can reach. Finding no violation says nothing about those that it did not
+ * reach.
+ */
 const GOALS = {
   elected: ({ elected }) => elected.length > 0,
   electedInJoint: ({ elected, to }) => elected.length > 0 && isJoint(to),
@@ -84,7 +87,10 @@ function readsAboveCommitIndex({ what, from }: Step): boolean {
   return what.type === 'read' && what.minIndex > from.commitIndex;
 }
 
-/** Returns the vote request that the step delivers, if it belongs to a transfer and has a newer term; otherwise null. */
+/**
+ * Returns the vote request that the step delivers, if it belongs to a transfer and has a newer term;
+ * otherwise null.
+ */
 function transferVoteOf({ what, from }: Step): RequestVote | null {
   if (what.type !== 'message' || what.message.type !== 'vote') return null;
   return what.message.reason === 'transfer' && what.message.term > from.term ? what.message : null;

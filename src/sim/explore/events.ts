@@ -7,8 +7,8 @@ import type { Topology } from './topology.ts';
 import type { TransitionTable } from './transition-table.ts';
 
 /**
- * A node's transition table is keyed by a number for each event. A message delivery uses the message's id, which is
- * never negative. So the events that are not deliveries use the negative keys below.
+ * A node's transition table is keyed by a number for each event. A message delivery uses the message's id,
+ * which is never negative. So the events that are not deliveries use the negative keys below.
  */
 const PERSIST = -1;
 const CAMPAIGN = -2;
@@ -20,7 +20,10 @@ const READ = -300;
 const TRANSFER = -400;
 const REJECTED = -1_000;
 
-/** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
+/**
+ * Returns all events that can happen next. Message loss needs no event: a lost message is simply never
+ * delivered.
+ */
 export function enabledEvents(
   state: GlobalState,
   table: TransitionTable,

@@ -31,8 +31,8 @@ export interface ExplorationReport {
   /** The number of times that a node's events were replayed on a fresh Raft core to compute a transition. */
   readonly replays: number;
   /**
-   * The number of visited states that have a committed entry. 0 means that the exploration's bounds were too tight to
-   * test commits.
+   * The number of visited states that have a committed entry. 0 means that the exploration's bounds were too
+   * tight to test commits.
    */
   readonly committing: number;
   /** How many transitions reached each coverage goal, not counting the setup. */
@@ -40,7 +40,10 @@ export interface ExplorationReport {
   readonly finding: Counterexample | null;
 }
 
-/** A violated invariant (`invariant`), and a shortest sequence of events that leads to the violation (`trace`). */
+/**
+ * A violated invariant (`invariant`), and a shortest sequence of events that leads to the violation
+ * (`trace`).
+ */
 export interface Counterexample {
   readonly invariant: string;
   readonly depth: number;
@@ -50,8 +53,8 @@ export interface Counterexample {
 const STOP_CHECK_INTERVAL = 4_096;
 
 /**
- * Explores all states of a small Raft cluster within `bounds`. The search is breadth-first, so a violation is reported
- * with a shortest sequence of events. The same limits always give the same report.
+ * Explores all states of a small Raft cluster within `bounds`. The search is breadth-first, so a violation is
+ * reported with a shortest sequence of events. The same limits always give the same report.
  * @throws if a step of `bounds.setup` has no effect or violates an invariant.
  */
 export function explore(bounds: ExplorationBounds, stop: StopConditions): ExplorationReport {
@@ -129,8 +132,8 @@ class Exploration {
   }
 
   /**
-   * Returns the cluster state after the event. Returns null if the event changes nothing, exceeds the term limit, or
-   * violates an invariant. A violation is stored in `#finding`.
+   * Returns the cluster state after the event. Returns null if the event changes nothing, exceeds the term
+   * limit, or violates an invariant. A violation is stored in `#finding`.
    */
   #applyEvent(state: GlobalState, event: ExploredClusterEvent): GlobalState | null {
     const node = state.nodes[event.at];

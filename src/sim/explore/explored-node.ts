@@ -24,8 +24,9 @@ const ELECTION_TIMEOUT_MS = 100;
 const MAX_WAKES = 8;
 
 /**
- * A real Raft core with a simulated disk. A write completes only on an explicit `persist` event. Each node has its own
- * clock, which advances only when one of its timers fires, because Raft must be safe under any clock skew.
+ * A real Raft core with a simulated disk. A write completes only on an explicit `persist` event. Each node
+ * has its own clock, which advances only when one of its timers fires, because Raft must be safe under any
+ * clock skew.
  */
 export class ExploredNode {
   readonly id: MemberId;
@@ -40,7 +41,9 @@ export class ExploredNode {
   /** The terms in which this node became leader since the last call of `takeOutput`. */
   #elected: number[] = [];
   #confirmedReads = 0;
-  /** Pending reads by request. `commitIndex` determines the read index, which the core's fingerprint omits. */
+  /**
+   * Pending reads by request. `commitIndex` determines the read index, which the core's fingerprint omits.
+   */
   readonly #reads = new Map<number, { readonly minIndex: number; readonly commitIndex: number }>();
   #lastReadRef = 0;
 
@@ -69,7 +72,10 @@ export class ExploredNode {
     return this.#raft.status();
   }
 
-  /** Returns a string that identifies the node's state. Nodes with equal strings react identically to all events. */
+  /**
+   * Returns a string that identifies the node's state. Nodes with equal strings react identically to all
+   * events.
+   */
   fingerprint(): string {
     const log = this.#log.map(entryLabel);
     const disk = [this.#disk.hardState, this.#disk.entries.map(entryLabel), this.#disk.commitHint];
@@ -135,8 +141,8 @@ export class ExploredNode {
   }
 
   /**
-   * Advances a follower's clock until it no longer ignores candidates in favor of its leader (thesis §4.2.3). An ignored
-   * request needs no separate case, because it has the same effect as a lost one.
+   * Advances a follower's clock until it no longer ignores candidates in favor of its leader (thesis §4.2.3).
+   * An ignored request needs no separate case, because it has the same effect as a lost one.
    */
   #expireLeaderContactFor(message: Message): void {
     if (message.type !== 'vote' && message.type !== 'pull') return;
@@ -169,9 +175,9 @@ export class ExploredNode {
   }
 
   /**
-   * Fires the node's election timeout and grants its pre-vote with fabricated responses. The exploration needs no
-   * separate case for a rejected pre-vote, because it has the same effect as a granted pre-vote followed by a lost
-   * election.
+   * Fires the node's election timeout and grants its pre-vote with fabricated responses. The exploration
+   * needs no separate case for a rejected pre-vote, because it has the same effect as a granted pre-vote
+   * followed by a lost election.
    */
   #campaign(): void {
     this.#startPreVote();
@@ -257,7 +263,10 @@ export class ExploredNode {
     this.#handleOutput(output);
   }
 
-  /** Immediately completes the work that the Raft core requests in `output`: reading the log and applying entries. */
+  /**
+   * Immediately completes the work that the Raft core requests in `output`: reading the log and applying
+   * entries.
+   */
   #handleOutput(output: RaftOutput): void {
     for (const fetch of output.fetches) this.#fetch(fetch);
     const through = output.apply[output.apply.length - 1]?.index;
@@ -307,7 +316,10 @@ function isPreVote(message: Message): boolean {
   return message.type === 'preVote' || message.type === 'preVoteResponse';
 }
 
-/** Normalizes the timestamp and health hints of an outgoing message, so that messages with the same content compare as equal. */
+/**
+ * Normalizes the timestamp and health hints of an outgoing message, so that messages with the same content
+ * compare as equal.
+ */
 function normalizeOutgoing(message: Message): Message {
   if (message.type === 'append') {
     return { ...message, sentAt: 0, quorumWriteLatencyMs: Number.MAX_SAFE_INTEGER };
@@ -318,9 +330,10 @@ function normalizeOutgoing(message: Message): Message {
 /**
  * Sets `sentAt` in an append response that is about to be delivered. Returns other messages unchanged.
  *
- * The leader uses `sentAt` to tell which of two responses is newer. If a rejection is newer than an acknowledgement,
- * the leader concludes that the follower has lost entries. To prevent this, a rejection gets time 0 and an
- * acknowledgement gets the latest possible time. The only other effect of that late time is on CheckQuorum.
+ * The leader uses `sentAt` to tell which of two responses is newer. If a rejection is newer than an
+ * acknowledgement, the leader concludes that the follower has lost entries. To prevent this, a rejection gets
+ * time 0 and an acknowledgement gets the latest possible time. The only other effect of that late time is on
+ * CheckQuorum.
  */
 function normalizeIncoming(message: Message): Message {
   if (message.type !== 'appendResponse') return message;

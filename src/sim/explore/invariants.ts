@@ -1,7 +1,10 @@
 import type { MemberId, Message } from '../../raft/index.ts';
 import type { ExploredDisk, HistoryVariables, NodeState } from './states.ts';
 
-/** Thrown when a cluster-wide invariant is violated. The Raft core itself asserts the invariants of a single node. */
+/**
+ * Thrown when a cluster-wide invariant is violated. The Raft core itself asserts the invariants of a single
+ * node.
+ */
 export class ExploredViolation extends Error {
   override readonly name = 'ExploredViolation';
 }
@@ -11,8 +14,8 @@ export function assertInvariant(holds: boolean, invariant: string): void {
 }
 
 /**
- * Checks that a vote request, a granted vote or an append acknowledgement is sent only after the vote or the entries
- * are on the sender's disk.
+ * Checks that a vote request, a granted vote or an append acknowledgement is sent only after the vote or the
+ * entries are on the sender's disk.
  */
 export function checkDurableBeforeSend(message: Message, disk: ExploredDisk): void {
   const { term, votedFor } = disk.hardState;
@@ -40,8 +43,8 @@ export function checkDurableBeforeSend(message: Message, disk: ExploredDisk): vo
 export const EMPTY_HISTORY: HistoryVariables = { led: [], committed: [], committedIn: [] };
 
 /**
- * Checks Election Safety and Leader Completeness for a node that has just won `terms`. Returns `memory` with these
- * terms added. A term may be won only once, even by the same node after a restart.
+ * Checks Election Safety and Leader Completeness for a node that has just won `terms`. Returns `memory` with
+ * these terms added. A term may be won only once, even by the same node after a restart.
  */
 export function checkElection(
   memory: HistoryVariables,
@@ -62,7 +65,10 @@ export function checkElection(
   return { ...memory, led: [...memory.led, ...terms].toSorted((a, b) => a - b) };
 }
 
-/** Checks that a confirmed read sees every entry that was committed before it started, and no uncommitted entry. */
+/**
+ * Checks that a confirmed read sees every entry that was committed before it started, and no uncommitted
+ * entry.
+ */
 export function checkRead(readIndex: number, minIndex: number, commitIndex: number): void {
   assertInvariant(
     readIndex >= minIndex,
@@ -72,8 +78,9 @@ export function checkRead(readIndex: number, minIndex: number, commitIndex: numb
 }
 
 /**
- * Checks State Machine Safety, and that only a leader commits new entries, once they are on the disks of a quorum. The
- * last parameter is the node before the event. Counts without raft/members/quorum.ts, so that it can find bugs there.
+ * Checks State Machine Safety, and that only a leader commits new entries, once they are on the disks of a
+ * quorum. The last parameter is the node before the event. Counts without raft/members/quorum.ts, so that it
+ * can find bugs there.
  */
 export function checkCommit(
   memory: HistoryVariables,

@@ -163,7 +163,8 @@ export const SCENARIOS: readonly ExplorationScenario[] = [
   {
     ...DEFAULTS,
     name: 'transfer-timeout',
-    // A has asked C to take over, and the request is still in flight. The transfer times out at A's next heartbeat.
+    // A has asked C to take over, and the request is still in flight. The transfer times out at A's next
+    // heartbeat.
     setup: [
       ...electA('ABC'),
       ['transfer', 'A', 'C'],

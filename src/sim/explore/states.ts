@@ -5,11 +5,13 @@ import type { EventBudget } from './bounds.ts';
 /** An event that can happen to one node. */
 export type ExploredNodeEvent =
   /**
-   * The node's election timeout fires and its pre-vote succeeds. The pre-vote messages are not simulated, because they
-   * change no persistent state.
+   * The node's election timeout fires and its pre-vote succeeds. The pre-vote messages are not simulated,
+   * because they change no persistent state.
    */
   | { readonly type: 'campaign' }
-  /** The clock advances to the next time at which a leader sends a heartbeat, ends a transfer or steps down. */
+  /**
+   * The clock advances to the next time at which a leader sends a heartbeat, ends a transfer or steps down.
+   */
   | { readonly type: 'heartbeat' }
   | { readonly type: 'message'; readonly message: Message }
   | { readonly type: 'propose'; readonly value: number }
@@ -23,8 +25,8 @@ export type ExploredNodeEvent =
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
   | { readonly type: 'crash'; readonly kept: number }
   /**
-   * The node learns that its log is behind. Its first pre-vote gets no response. The peer `by` rejects its second
-   * pre-vote and reports that the peer's own log ends at the position `ahead`.
+   * The node learns that its log is behind. Its first pre-vote gets no response. The peer `by` rejects its
+   * second pre-vote and reports that the peer's own log ends at the position `ahead`.
    */
   | { readonly type: 'rejected'; readonly by: MemberId; readonly ahead: LogPosition };
 
@@ -41,7 +43,10 @@ export const EMPTY_DISK: ExploredDisk = {
   commitHint: 0,
 };
 
-/** The state of one node, computed by running the real Raft core. States with equal `fingerprint` count as one. */
+/**
+ * The state of one node, computed by running the real Raft core. States with equal `fingerprint` count as
+ * one.
+ */
 export interface NodeState {
   readonly number: number;
   readonly id: MemberId;
@@ -60,8 +65,8 @@ export interface NodeState {
   /** The node's durable log, in the same form as `log`. */
   readonly onDisk: readonly string[];
   /**
-   * The disk contents at the node's last start. Starting a node from this disk and replaying the events in `history`
-   * reproduces this node state.
+   * The disk contents at the node's last start. Starting a node from this disk and replaying the events in
+   * `history` reproduces this node state.
    */
   readonly origin: ExploredDisk;
   readonly history: readonly ExploredNodeEvent[];
@@ -94,7 +99,10 @@ export interface ExploredClusterEvent {
 export interface HistoryVariables {
   /** Terms that have had a leader. */
   readonly led: readonly number[];
-  /** The committed entries from index 1 on. Each entry is a short string of its term and value (see `entryLabel`). */
+  /**
+   * The committed entries from index 1 on. Each entry is a short string of its term and value (see
+   * `entryLabel`).
+   */
   readonly committed: readonly string[];
   /** For each entry of `committed`, the term in which it was committed. */
   readonly committedIn: readonly number[];
@@ -104,11 +112,13 @@ export interface HistoryVariables {
 export interface GlobalState {
   readonly nodes: readonly NodeState[];
   /**
-   * The ids of the messages in transit, in ascending order. Identical messages are listed once. The exploration covers
-   * duplicate deliveries separately, up to `Bounds.repeats` times.
+   * The ids of the messages in transit, in ascending order. Identical messages are listed once. The
+   * exploration covers duplicate deliveries separately, up to `Bounds.repeats` times.
    */
   readonly inFlight: readonly number[];
-  /** How many more events of each limited kind (proposals, crashes, …) may happen, in the order of `BUDGETS`. */
+  /**
+   * How many more events of each limited kind (proposals, crashes, …) may happen, in the order of `BUDGETS`.
+   */
   readonly left: readonly number[];
   readonly memory: HistoryVariables;
   readonly depth: number;

@@ -3,9 +3,9 @@ import type { GlobalState } from './states.ts';
 import type { TransitionTable } from './transition-table.ts';
 
 /**
- * Symmetry reduction: gives the same key to cluster states that differ only in the names of nodes. The key is the
- * smallest hash of the state over all permutations of the names. A hash has 53 bits, so the probability of any
- * collision among ten million states is about 1 in 200.
+ * Symmetry reduction: gives the same key to cluster states that differ only in the names of nodes. The key is
+ * the smallest hash of the state over all permutations of the names. A hash has 53 bits, so the probability
+ * of any collision among ten million states is about 1 in 200.
  */
 export class SymmetryReducer {
   readonly #table: TransitionTable;
@@ -27,8 +27,8 @@ export class SymmetryReducer {
   }
 
   /**
-   * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages are summed,
-   * so that their order does not affect the result.
+   * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages
+   * are summed, so that their order does not affect the result.
    */
   #hashUnderPermutation(
     { nodes, inFlight }: GlobalState,
@@ -53,8 +53,8 @@ export class SymmetryReducer {
   }
 
   /**
-   * Hashes the parts of a cluster state that contain no node names. These are `left` (how many more events of each kind
-   * may happen) and `memory` (the terms that had a leader, and the committed entries).
+   * Hashes the parts of a cluster state that contain no node names. These are `left` (how many more events of
+   * each kind may happen) and `memory` (the terms that had a leader, and the committed entries).
    */
   #hashBudgetsAndHistory({ left, memory }: GlobalState): StateHash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
@@ -66,7 +66,10 @@ export class SymmetryReducer {
   }
 }
 
-/** One permutation of the node names, with a cache of the hashes of node states and messages under that permutation. */
+/**
+ * One permutation of the node names, with a cache of the hashes of node states and messages under that
+ * permutation.
+ */
 class NodePermutation {
   readonly #rename: (text: string) => string;
   readonly #nodes: StateHash[] = [];
@@ -99,8 +102,8 @@ class NodePermutation {
 }
 
 /**
- * Takes a node's state as JSON text and sorts each list in it that has one item per node. Renaming the nodes may have
- * left such lists unsorted, and equal states must have equal text.
+ * Takes a node's state as JSON text and sorts each list in it that has one item per node. Renaming the nodes
+ * may have left such lists unsorted, and equal states must have equal text.
  */
 function canonicalJson(text: string): string {
   return JSON.stringify(sortNodeLists(JSON.parse(text)));

@@ -1,13 +1,19 @@
 import type { MemberId, Membership } from '../../raft/index.ts';
 import { type ExplorationBounds, memberIdsOf } from './bounds.ts';
 
-/** The nodes of an exploration, their roles and their connections, with the defaults of `ExplorationBounds` applied. */
+/**
+ * The nodes of an exploration, their roles and their connections, with the defaults of `ExplorationBounds`
+ * applied.
+ */
 export class Topology {
   readonly ids: readonly MemberId[];
   readonly initialMembership: Membership;
   readonly candidates: readonly MemberId[];
   readonly targets: readonly (readonly MemberId[])[];
-  /** The nodes that symmetry reduction may rename. Empty if the bounds name any node, because names then matter. */
+  /**
+   * The nodes that symmetry reduction may rename. Empty if the bounds name any node, because names then
+   * matter.
+   */
   readonly interchangeable: readonly MemberId[];
   readonly #groups: readonly (readonly MemberId[])[];
 

@@ -11,9 +11,10 @@ import {
 } from './states.ts';
 
 /**
- * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be cloned, but
- * it is deterministic. To compute a missing transition, this class replays the node's earlier events on a fresh core
- * and then applies the new event. The result is reused for every cluster state that contains the same node state.
+ * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be
+ * cloned, but it is deterministic. To compute a missing transition, this class replays the node's earlier
+ * events on a fresh core and then applies the new event. The result is reused for every cluster state that
+ * contains the same node state.
  */
 export class TransitionTable {
   readonly #membership: Membership;
@@ -57,7 +58,8 @@ export class TransitionTable {
 
   /**
    * Returns the effect of the event `what` on a node state. The result is cached under `key`.
-   * @throws if the Raft core throws or an invariant is violated. The exploration reports the error as its finding.
+   * @throws if the Raft core throws or an invariant is violated. The exploration reports the error as its
+   *   finding.
    */
   transition(state: NodeState, key: number, what: ExploredNodeEvent): NodeTransition {
     const known = state.next.get(key);

@@ -1,4 +1,6 @@
-/** Follows the committed log with the reference model, and checks the nodes' states and responses against it. */
+/**
+ * Follows the committed log with the reference model, and checks the nodes' states and responses against it.
+ */
 import { isDeepStrictEqual } from 'node:util';
 
 import type { KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';

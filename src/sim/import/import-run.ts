@@ -1,6 +1,7 @@
 /**
- * One run with an import. The source is a state of the reference model, which goes on changing. The importer is
- * interrupted, gives up and begins again. Meanwhile nodes crash, sleep and are cut off, and one loses its directory.
+ * One run with an import. The source is a state of the reference model, which goes on changing. The importer
+ * is interrupted, gives up and begins again. Meanwhile nodes crash, sleep and are cut off, and one loses its
+ * directory.
  */
 import { ImportWriter } from '../../migration/import-writer.ts';
 import type { ImportOperation } from '../../ops/index.ts';

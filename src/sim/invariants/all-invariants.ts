@@ -27,8 +27,8 @@ import { StateMachineSafety } from './raft/state-machine-safety.ts';
 import { DigestConsistency } from './service/digest-consistency.ts';
 
 /**
- * The data that several invariant checks share. `Invariants.observe` updates it with each node event before the checks
- * run.
+ * The data that several invariant checks share. `Invariants.observe` updates it with each node event before
+ * the checks run.
  */
 export interface ClusterModel {
   readonly shadows: ShadowLogs;
@@ -84,7 +84,10 @@ export class Invariants {
     this.#subscribers = groupByEventType([...createInvariants(voters, this.#model, budget), ...more]);
   }
 
-  /** The first invariant violation, or null. It is stored because the code under test may swallow the thrown error. */
+  /**
+   * The first invariant violation, or null. It is stored because the code under test may swallow the thrown
+   * error.
+   */
   get violation(): InvariantViolation | null {
     return this.#violation;
   }
@@ -94,7 +97,10 @@ export class Invariants {
     return this.#model.history.lastIndex;
   }
 
-  /** Passes a node event to every invariant check that subscribes to the event's type. @throws InvariantViolation */
+  /**
+   * Passes a node event to every invariant check that subscribes to the event's type.
+   * @throws InvariantViolation
+   */
   observe(observation: Observation, nowMs: number): void {
     this.#model.shadows.observe(observation);
     this.#model.history.observe(observation);

@@ -1,4 +1,6 @@
-/** A scheduled event. Events are ordered by `atMs`; events with the same time run in the order of scheduling. */
+/**
+ * A scheduled event. Events are ordered by `atMs`; events with the same time run in the order of scheduling.
+ */
 
 export interface ScheduledEvent {
   readonly atMs: number;
@@ -7,7 +9,10 @@ export interface ScheduledEvent {
   task: (() => void) | null;
 }
 
-/** A binary min-heap of scheduled events. A cancelled event stays in the heap until it is due and is then skipped. */
+/**
+ * A binary min-heap of scheduled events. A cancelled event stays in the heap until it is due and is then
+ * skipped.
+ */
 export class EventHeap {
   readonly #slots: ScheduledEvent[] = [];
   #order = 0;

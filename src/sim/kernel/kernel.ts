@@ -1,6 +1,6 @@
 /**
- * The simulator's event loop, which runs on virtual time. Events run one at a time, each to completion, and the clock
- * jumps to the time of the next event. Nothing waits for the real clock, so runs are reproducible.
+ * The simulator's event loop, which runs on virtual time. Events run one at a time, each to completion, and
+ * the clock jumps to the time of the next event. Nothing waits for the real clock, so runs are reproducible.
  *
  * Simulated code may use promises, as the storage and the SDK do. Code that settles a promise must call
  * `expectMicrotasks()`. The kernel then runs all pending promise callbacks before the next event.
@@ -9,8 +9,8 @@ import type { Cancel } from '../../base/clock.ts';
 import { EventHeap } from './event-heap.ts';
 
 /**
- * The maximum number of events at one virtual time. Beyond it the run fails, because a task is probably rescheduling
- * itself with no delay in an endless loop.
+ * The maximum number of events at one virtual time. Beyond it the run fails, because a task is probably
+ * rescheduling itself with no delay in an endless loop.
  */
 const MAX_EVENTS_AT_ONCE = 200_000;
 
@@ -40,26 +40,35 @@ export class Kernel {
     };
   }
 
-  /** Call this whenever a promise is settled. The kernel then runs the promise's callbacks before the next event. */
+  /**
+   * Call this whenever a promise is settled. The kernel then runs the promise's callbacks before the next
+   * event.
+   */
   readonly expectMicrotasks = (): void => {
     this.#hasMicrotasks = true;
   };
 
-  /** Does the same after every event of the next `forMs`, for work whose promises are settled on several nodes. */
+  /**
+   * Does the same after every event of the next `forMs`, for work whose promises are settled on several
+   * nodes.
+   */
   expectMicrotasksFor(forMs: number): void {
     this.expectMicrotasks();
     this.#microtasksUntilMs = Math.max(this.#microtasksUntilMs, this.#nowMs + forMs);
   }
 
   /**
-   * Makes `run` reject with `error`. Use it where a thrown error would not reach `run`, for example in a promise
-   * callback. Only the first error is reported.
+   * Makes `run` reject with `error`. Use it where a thrown error would not reach `run`, for example in a
+   * promise callback. Only the first error is reported.
    */
   readonly fail = (error: unknown): void => {
     this.#failure ??= { error };
   };
 
-  /** Runs all events up to and including the virtual time `untilMs`. Rejects if an event throws or calls `fail`. */
+  /**
+   * Runs all events up to and including the virtual time `untilMs`. Rejects if an event throws or calls
+   * `fail`.
+   */
   async run(untilMs: number): Promise<void> {
     for (;;) {
       if (this.#hasMicrotasks) {

@@ -1,7 +1,8 @@
 /**
- * Deterministic random numbers in named streams. The k-th number of stream s is a hash of (seed, s, k). So drawing
- * fewer numbers from one stream, for example after a fault is removed from a run, does not change the other streams.
- * The generator uses only 32-bit integer arithmetic, so it gives the same numbers on every machine and Node.js version.
+ * Deterministic random numbers in named streams. The k-th number of stream s is a hash of (seed, s, k). So
+ * drawing fewer numbers from one stream, for example after a fault is removed from a run, does not change the
+ * other streams. The generator uses only 32-bit integer arithmetic, so it gives the same numbers on every
+ * machine and Node.js version.
  */
 
 export interface RandomStream {
@@ -25,7 +26,10 @@ export class RandomSource {
     this.seed = seed >>> 0;
   }
 
-  /** Returns a new random stream. Streams with the same name yield the same numbers, so each use needs its own name. */
+  /**
+   * Returns a new random stream. Streams with the same name yield the same numbers, so each use needs its own
+   * name.
+   */
   stream(name: string): RandomStream {
     return new CountedStream(mix(this.seed ^ hashOf(name)), mix(hashOf(name) + 0x9e3779b9));
   }
@@ -78,7 +82,8 @@ class CountedStream implements RandomStream {
 }
 
 /**
- * The finalizer of MurmurHash3 (Austin Appleby, public domain): every bit of the input affects every bit of the output.
+ * The finalizer of MurmurHash3 (Austin Appleby, public domain): every bit of the input affects every bit of
+ * the output.
  */
 function mix(word: number): number {
   let h = word >>> 0;

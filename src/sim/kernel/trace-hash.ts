@@ -1,7 +1,10 @@
 const PRIME_A = 0x01000193;
 const PRIME_B = 0x85ebca6b;
 
-/** An incremental hash of a simulation's trace. Comparing the hashes of two runs shows whether they were identical. */
+/**
+ * An incremental hash of a simulation's trace. Comparing the hashes of two runs shows whether they were
+ * identical.
+ */
 export class TraceHash {
   #a = 0x811c9dc5;
   #b = 0x9e3779b9;
@@ -19,7 +22,8 @@ export class TraceHash {
   }
 
   bytes(bytes: Uint8Array): void {
-    // The body of `#mix` is inlined below for speed, because every byte of simulated traffic passes through this loop.
+    // The body of `#mix` is inlined below for speed, because every byte of simulated traffic passes through
+    // this loop.
     let a = this.#a;
     let b = this.#b;
     for (const byte of bytes) {

@@ -1,11 +1,11 @@
 /**
- * The black-box linearizability checker, which uses only the operations that clients recorded. It runs Wing and Gong's
- * search on each independent group of keys. It uses neither the log nor the order of revisions, so a server that
- * reports wrong revisions cannot mislead it.
+ * The black-box linearizability checker, which uses only the operations that clients recorded. It runs Wing
+ * and Gong's search on each independent group of keys. It uses neither the log nor the order of revisions, so
+ * a server that reports wrong revisions cannot mislead it.
  *
- * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
- * reads of earlier revisions, compactions, and groups with a key that has a time to live, because it does not know the
- * cluster time. The replay checker (replay/) covers those.
+ * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness
+ * reads, reads of earlier revisions, compactions, and groups with a key that has a time to live, because it
+ * does not know the cluster time. The replay checker (replay/) covers those.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
@@ -23,7 +23,10 @@ import { searchLinearization } from './search.ts';
 
 export type BlackBoxVerdict =
   | { readonly type: 'legal' }
-  /** The search gave up, usually at its step limit. The caller must treat this as a failure: nothing was proved. */
+  /**
+   * The search gave up, usually at its step limit. The caller must treat this as a failure: nothing was
+   * proved.
+   */
   | { readonly type: 'unknown'; readonly keys: readonly string[]; readonly operationCount: number }
   | { readonly type: 'illegal'; readonly refutation: Refutation };
 
@@ -31,15 +34,15 @@ export type BlackBoxVerdict =
 export interface Refutation {
   readonly keys: readonly string[];
   /**
-   * The end time of the shortest non-linearizable prefix of the history. That prefix consists of all operations called
-   * up to this time.
+   * The end time of the shortest non-linearizable prefix of the history. That prefix consists of all
+   * operations called up to this time.
    */
   readonly untilMs: number;
   /** The operation whose result does not fit any valid order of the operations. */
   readonly blocked: ClientOperation;
   /**
-   * The operations that had started by the time `untilMs` but are not part of the longest valid order that the search
-   * found. Includes `blocked`. Sorted by start time.
+   * The operations that had started by the time `untilMs` but are not part of the longest valid order that
+   * the search found. Includes `blocked`. Sorted by start time.
    */
   readonly open: History;
   /** The last few operations of the longest valid order that the search found. */
@@ -51,17 +54,19 @@ export interface Refutation {
 }
 
 export interface BlackBoxOptions {
-  /** The most steps that the search may take before it gives up. One step tries one call or backtracks once. */
+  /**
+   * The most steps that the search may take before it gives up. One step tries one call or backtracks once.
+   */
   readonly maxSteps?: number;
   /**
-   * Returns the expected position of an operation in the linearization order, for example its revision. The search
-   * tries operations with lower positions first. The hint affects only the speed, not whether a history counts as
-   * legal.
+   * Returns the expected position of an operation in the linearization order, for example its revision. The
+   * search tries operations with lower positions first. The hint affects only the speed, not whether a
+   * history counts as legal.
    */
   readonly hint?: (operation: ClientOperation) => number;
   /**
-   * The lease expirations that the committed log shows. Each is given as a made-up `leaseRevoke` operation, so that the
-   * search can order it among the client operations (see lease-ends.ts).
+   * The lease expirations that the committed log shows. Each is given as a made-up `leaseRevoke` operation,
+   * so that the search can order it among the client operations (see lease-ends.ts).
    * @default any lease may have expired at any time
    */
   readonly leaseEnds?: History;
@@ -72,7 +77,9 @@ export interface BlackBoxOptions {
   readonly replayed?: ReadonlyMap<number, OperationResponse>;
 }
 
-/** The default step limit of the linearizability search. This many steps take about ten seconds of CPU time. */
+/**
+ * The default step limit of the linearizability search. This many steps take about ten seconds of CPU time.
+ */
 export const MAX_STEPS = 20_000_000;
 
 export function checkBlackBox(history: History, options: BlackBoxOptions = {}): BlackBoxVerdict {
@@ -105,7 +112,10 @@ function setsTimeToLive(call: ClientOperation): boolean {
   );
 }
 
-/** Whether the call is a sequential put, whose key ends with the call's revision, and that revision is not known. */
+/**
+ * Whether the call is a sequential put, whose key ends with the call's revision, and that revision is not
+ * known.
+ */
 function hasUnknownKey(call: ClientOperation, { replayed }: BlackBoxOptions): boolean {
   if (call.type === 'read' || replayed?.has(call.callId) === true) return false;
   if (call.outcome.type === 'ok' && call.outcome.output.revision !== NOT_RECORDED) return false;

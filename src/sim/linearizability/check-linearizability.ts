@@ -1,10 +1,10 @@
 /**
- * Runs both linearizability checkers on one history. The black-box search uses only what the clients saw; the replay
- * checker also uses the committed log. If the replay checker accepts a history, the search must accept it too.
- * Otherwise one of the checkers has a bug, and the verdict is `contradiction`.
+ * Runs both linearizability checkers on one history. The black-box search uses only what the clients saw; the
+ * replay checker also uses the committed log. If the replay checker accepts a history, the search must accept
+ * it too. Otherwise one of the checkers has a bug, and the verdict is `contradiction`.
  *
- * The replay checker may reject a history that the search accepts, because the log also shows errors that no client
- * could notice. An example is a lost write that was never read.
+ * The replay checker may reject a history that the search accepts, because the log also shows errors that no
+ * client could notice. An example is a lost write that was never read.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { BlackBoxOptions, BlackBoxVerdict } from './black-box.ts';
@@ -16,7 +16,10 @@ import { positionOfRead } from './replay/replay-log.ts';
 import { resolveUnknownWrites } from './resolve-unknown-writes.ts';
 
 export interface LinearizabilityResult {
-  /** Only `legal` is a pass. `unknown` means that the search gave up, `contradiction` that the checkers disagree. */
+  /**
+   * Only `legal` is a pass. `unknown` means that the search gave up, `contradiction` that the checkers
+   * disagree.
+   */
   readonly verdict: 'legal' | 'illegal' | 'unknown' | 'contradiction';
   readonly blackBox: BlackBoxVerdict;
   readonly replay: ReplayVerdict;
@@ -25,14 +28,14 @@ export interface LinearizabilityResult {
 }
 
 /**
- * The step limit of the linearizability search (about one second) when replaying the log has already shown a violation.
- * The limit is low because the search can then only add detail to the report.
+ * The step limit of the linearizability search (about one second) when replaying the log has already shown a
+ * violation. The limit is low because the search can then only add detail to the report.
  */
 const MAX_REPORT_STEPS = 1_000_000;
 
 /**
- * Checks a history for linearizability with both the replay checker and the black-box search. `log` must contain every
- * entry that was committed before the last operation returned.
+ * Checks a history for linearizability with both the replay checker and the black-box search. `log` must
+ * contain every entry that was committed before the last operation returned.
  */
 export function checkLinearizability(
   history: History,
@@ -54,8 +57,8 @@ export function checkLinearizability(
 type LegalReplay = Extract<ReplayVerdict, { readonly type: 'legal' }>;
 
 /**
- * Runs the black-box search with help from the replayed log. The log shows which writes with an unknown outcome took
- * effect, and gives the order of operations to try first.
+ * Runs the black-box search with help from the replayed log. The log shows which writes with an unknown
+ * outcome took effect, and gives the order of operations to try first.
  */
 function searchWithReplayHints(
   history: History,
@@ -73,8 +76,8 @@ function searchWithReplayHints(
 }
 
 /**
- * Whether a write failed for its size. The replay has checked that failure. The search cannot, so it gets the history
- * without the write, and thereby checks that the write had no effect.
+ * Whether a write failed for its size. The replay has checked that failure. The search cannot, so it gets the
+ * history without the write, and thereby checks that the write had no effect.
  */
 function isTooLarge(call: ClientOperation, replayed?: OperationResponse): boolean {
   const response = call.type === 'write' && call.outcome.type === 'ok' ? call.outcome.output : replayed;

@@ -1,13 +1,14 @@
 /**
- * Leases expire at times that no client knows. The linearizability search models an expiry as a revocation with an
- * unknown outcome, issued by the pseudo-client "time". The revocation may take effect at any time after the lease first
- * appears in the history, or never.
+ * Leases expire at times that no client knows. The linearizability search models an expiry as a revocation
+ * with an unknown outcome, issued by the pseudo-client "time". The revocation may take effect at any time
+ * after the lease first appears in the history, or never.
  *
  *   client a       [put x=1 with lease 7]   [get x: absent]
  *   client time    [revoke lease 7 …)
  *
- * A lease id can expire once for each of its grants in the history. A lease without a recorded grant is assumed to have
- * been granted once, before its first use. That assumption always holds for ids that the cluster chooses.
+ * A lease id can expire once for each of its grants in the history. A lease without a recorded grant is
+ * assumed to have been granted once, before its first use. That assumption always holds for ids that the
+ * cluster chooses.
  */
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { NO_LEASE } from '../model/state.ts';
@@ -31,8 +32,9 @@ export function syntheticLeaseRevokes(history: History): RecordedWriteOperation[
 }
 
 /**
- * Returns a made-up `leaseRevoke` operation with an unknown outcome, which stands for the expiry of a lease. Pass a
- * different `number` for each expiry. It determines the call id, which is negative so that it differs from real ids.
+ * Returns a made-up `leaseRevoke` operation with an unknown outcome, which stands for the expiry of a lease.
+ * Pass a different `number` for each expiry. It determines the call id, which is negative so that it differs
+ * from real ids.
  */
 export function syntheticLeaseRevoke(lease: bigint, sinceMs: number, number: number): RecordedWriteOperation {
   return {

@@ -1,8 +1,9 @@
 /**
- * Splits a history into independent groups of keys, which can be checked separately. A history is linearizable if and
- * only if the history of each group is (Herlihy and Wing's locality theorem). Keys are in the same group if one
- * operation, such as a scan or a transaction, uses them together, or if ranges that contain them overlap. Keys with
- * the same lease are also in one group, because the lease's expiry deletes them together.
+ * Splits a history into independent groups of keys, which can be checked separately. A history is
+ * linearizable if and only if the history of each group is (Herlihy and Wing's locality theorem). Keys are in
+ * the same group if one operation, such as a scan or a transaction, uses them together, or if ranges that
+ * contain them overlap. Keys with the same lease are also in one group, because the lease's expiry deletes
+ * them together.
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation-and-query-types.ts';
 import { touchedKeysOf, touchedRangeOf } from '../../ops/touched-keys.ts';
@@ -15,7 +16,9 @@ import { throwNotModeled } from './history/not-modeled.ts';
 import { attachedLeases, leaseGrantedBy } from './lease-ends.ts';
 
 export interface Partition {
-  /** The sorted keys that the operations name singly. May be empty, for example for a scan of an unused range. */
+  /**
+   * The sorted keys that the operations name singly. May be empty, for example for a scan of an unused range.
+   */
   readonly keys: readonly string[];
   readonly leases: readonly bigint[];
   readonly operations: History;
@@ -113,7 +116,10 @@ class UnionFind {
     this.#parent[this.find(b)] = this.find(a);
   }
 
-  /** Joins `member` with the first member that used `thing`. `firstUsers` remembers that member for each thing. */
+  /**
+   * Joins `member` with the first member that used `thing`. `firstUsers` remembers that member for each
+   * thing.
+   */
   share<Thing>(firstUsers: Map<Thing, number>, thing: Thing, member: number): void {
     const first = firstUsers.get(thing);
     if (first === undefined) firstUsers.set(thing, member);

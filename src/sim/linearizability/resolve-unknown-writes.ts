@@ -1,10 +1,11 @@
 /**
  * Uses the log to resolve writes with an unknown outcome before the linearizability search (as in etcd's
- * patch_history.go). Otherwise the search would have to try each such write at every later point of the history.
+ * patch_history.go). Otherwise the search would have to try each such write at every later point of the
+ * history.
  *
- * A write that is not in the log is dropped. A write that is in the log gets the response that replaying the log
- * computed. It must take effect before any write that follows it in the log returns. Lease expirations that deleted
- * keys get the same time limit, and other lease expirations are dropped.
+ * A write that is not in the log is dropped. A write that is in the log gets the response that replaying the
+ * log computed. It must take effect before any write that follows it in the log returns. Lease expirations
+ * that deleted keys get the same time limit, and other lease expirations are dropped.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
@@ -15,7 +16,9 @@ import type { ReplayedRequest } from './replay/replayed-request.ts';
 
 export interface ResolvedHistory {
   readonly history: History;
-  /** The lease expirations that deleted keys, each as a made-up `leaseRevoke` operation (see lease-ends.ts). */
+  /**
+   * The lease expirations that deleted keys, each as a made-up `leaseRevoke` operation (see lease-ends.ts).
+   */
   readonly leaseEnds: History;
   /** The responses that the log shows for the writes whose outcome stays unknown, by call id. */
   readonly replayed: ReadonlyMap<number, OperationResponse>;
@@ -64,8 +67,8 @@ function resolveLeaseEnds(
   const lives = collectLeaseUsage(history);
   return ended.map(({ lease, deleted, revision, position }, number) => {
     const life = lives.get(lease);
-    // This error should be unreachable. The lease had keys, and the replay checker has already found the puts of those
-    // keys in the history, so the history mentions the lease.
+    // This error should be unreachable. The lease had keys, and the replay checker has already found the puts
+    // of those keys in the history, so the history mentions the lease.
     if (life === undefined) {
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
     }
@@ -78,9 +81,9 @@ function resolveLeaseEnds(
 }
 
 /**
- * Completes a write that has an unknown outcome but is in the log. The write gets its replayed response. Its return
- * time becomes the earliest return time of the writes that follow it in the log. If none of those writes returned, the
- * outcome stays unknown.
+ * Completes a write that has an unknown outcome but is in the log. The write gets its replayed response. Its
+ * return time becomes the earliest return time of the writes that follow it in the log. If none of those
+ * writes returned, the outcome stays unknown.
  */
 function resolveWrite(
   write: RecordedWriteOperation,
@@ -89,8 +92,8 @@ function resolveWrite(
 ): RecordedWriteOperation {
   const returnMs = returns.earliestAfter(slot.position);
   if (returnMs === Infinity) return write;
-  // Record the write under a separate client name: its real client gave up and may have begun other operations, and a
-  // client may have only one open operation.
+  // Record the write under a separate client name: its real client gave up and may have begun other
+  // operations, and a client may have only one open operation.
   const client = `${write.client} (call ${write.callId}, given up)`;
   return { ...write, client, returnMs, outcome: { type: 'ok', output: slot.response } };
 }

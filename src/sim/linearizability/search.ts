@@ -1,11 +1,12 @@
 /**
- * The linearizability search of Wing and Gong (1993) with Lowe's cache (2017), as in porcupine's checker.go. It looks
- * for an order of the calls that respects real time and that the model accepts. Each step appends ("places") one call
- * to the order. A call is a candidate if it began before any of the remaining calls returned. If the model accepts no
- * candidate, the search backtracks.
+ * The linearizability search of Wing and Gong (1993) with Lowe's cache (2017), as in porcupine's checker.go.
+ * It looks for an order of the calls that respects real time and that the model accepts. Each step appends
+ * ("places") one call to the order. A call is a candidate if it began before any of the remaining calls
+ * returned. If the model accepts no candidate, the search backtracks.
  *
- * The order in which candidates are tried affects only the running time. With a good hint, such as the position in the
- * committed log, a legal history needs almost no backtracking, even with many concurrent calls.
+ * The order in which candidates are tried affects only the running time. With a good hint, such as the
+ * position in the committed log, a legal history needs almost no backtracking, even with many concurrent
+ * calls.
  */
 
 import type { Model, TimedCall } from './models/model.ts';
@@ -13,7 +14,9 @@ import { Timeline } from './timeline.ts';
 import type { VisitedCache } from './visited.ts';
 import { ExactVisitedCache, HashedVisitedCache } from './visited.ts';
 
-/** The number of search steps left, which several searches may share. At 0 a search gives up with `unknown`. */
+/**
+ * The number of search steps left, which several searches may share. At 0 a search gives up with `unknown`.
+ */
 export interface SearchBudget {
   steps: number;
 }
@@ -24,9 +27,10 @@ export type SearchResult<State> =
   | { readonly type: 'illegal'; readonly deadEnd: DeadEnd<State> };
 
 /**
- * The furthest point that a failed linearizability search reached. The search found a valid order for all calls that
- * returned earlier than the call `blocked`, but could not add `blocked` to it. The shortest non-linearizable prefix of
- * the history therefore ends when `blocked` returns. Each call is given as its index in the search's input.
+ * The furthest point that a failed linearizability search reached. The search found a valid order for all
+ * calls that returned earlier than the call `blocked`, but could not add `blocked` to it. The shortest
+ * non-linearizable prefix of the history therefore ends when `blocked` returns. Each call is given as its
+ * index in the search's input.
  */
 export interface DeadEnd<State> {
   readonly blocked: number;
@@ -37,16 +41,22 @@ export interface DeadEnd<State> {
   /** The model's state after the longest valid order of calls that the search found. */
   readonly state: State;
   /**
-   * The calls that began before the call `blocked` returned but are missing from the longest valid order. Includes
-   * `blocked`. Sorted by call time.
+   * The calls that began before the call `blocked` returned but are missing from the longest valid order.
+   * Includes `blocked`. Sorted by call time.
    */
   readonly open: readonly number[];
 }
 
 export interface SearchOptions {
-  /** Returns a call's expected position in the linearization order. Calls with smaller positions are tried first. */
+  /**
+   * Returns a call's expected position in the linearization order. Calls with smaller positions are tried
+   * first.
+   */
   readonly hint?: (call: number) => number;
-  /** For tests: creates the hashed cache of visited states, for example with a weak hash that causes collisions. */
+  /**
+   * For tests: creates the hashed cache of visited states, for example with a weak hash that causes
+   * collisions.
+   */
   readonly hashed?: (callCount: number) => VisitedCache;
 }
 
@@ -67,7 +77,9 @@ export function searchLinearization<Input, Output, State>(
   return new Search(model, calls, ranks, new ExactVisitedCache(calls)).run(budget);
 }
 
-/** Returns the rank of each call when the calls are sorted by `hint`. Calls with equal hints keep their order. */
+/**
+ * Returns the rank of each call when the calls are sorted by `hint`. Calls with equal hints keep their order.
+ */
 function rankBy(count: number, hint: (call: number) => number): Int32Array {
   const hints = Float64Array.from({ length: count }, (_, call) => hint(call));
   const order = Int32Array.from({ length: count }, (_, call) => call);
@@ -90,7 +102,9 @@ class Search<Input, Output, State> {
   readonly #visited: VisitedCache;
   readonly #timeline: Timeline;
   readonly #stateNumbers = new Map<string | number, number>();
-  /** The calls that are linearized so far, in order, each with the model's state before it, for backtracking. */
+  /**
+   * The calls that are linearized so far, in order, each with the model's state before it, for backtracking.
+   */
   readonly #placed: { readonly call: number; readonly before: State }[] = [];
   #state: State;
   #remainingCompleted: number;
@@ -113,8 +127,8 @@ class Search<Input, Output, State> {
   }
 
   /**
-   * Searches for a valid order that contains every answered call. Unanswered calls may be left out, because they may
-   * never have taken effect.
+   * Searches for a valid order that contains every answered call. Unanswered calls may be left out, because
+   * they may never have taken effect.
    */
   run(budget: SearchBudget): SearchResult<State> {
     let triedRank = NONE;
@@ -135,9 +149,9 @@ class Search<Input, Output, State> {
   }
 
   /**
-   * Returns the next call that the search should try to append to its order, or NONE. A call is a candidate if it began
-   * before the earliest return among the calls not yet ordered. Candidates are tried by ascending rank, so this returns
-   * the one with the lowest rank above `triedRank`.
+   * Returns the next call that the search should try to append to its order, or NONE. A call is a candidate
+   * if it began before the earliest return among the calls not yet ordered. Candidates are tried by ascending
+   * rank, so this returns the one with the lowest rank above `triedRank`.
    */
   #nextCandidate(triedRank: number): number {
     const { head } = this.#timeline;

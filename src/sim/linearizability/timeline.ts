@@ -1,7 +1,8 @@
 /**
- * The call and return events of a history, as a doubly linked list sorted by time. The search removes an operation's
- * events when it linearizes the operation, and reinserts them when it backtracks. At equal times calls come before
- * returns, so that such operations count as concurrent. With `count` operations, the events are numbered as follows:
+ * The call and return events of a history, as a doubly linked list sorted by time. The search removes an
+ * operation's events when it linearizes the operation, and reinserts them when it backtracks. At equal times
+ * calls come before returns, so that such operations count as concurrent. With `count` operations, the events
+ * are numbered as follows:
  *
  *   c           the call of operation c
  *   count + c   the return of operation c; not in the list if c got no response
@@ -54,8 +55,8 @@ export class Timeline {
   }
 
   /**
-   * Reinserts the events that `remove(call)` removed. Calls must be reinserted in reverse order of removal, because
-   * this method relies on their old links.
+   * Reinserts the events that `remove(call)` removed. Calls must be reinserted in reverse order of removal,
+   * because this method relies on their old links.
    */
   reinsert(call: number): void {
     if (this.#hasReturn[call] === 1) this.#relink(this.count + call);

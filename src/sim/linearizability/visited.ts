@@ -1,16 +1,20 @@
 /**
- * Lowe's cache: remembers which pairs of (set of linearized calls, model state) the search has visited. `HashedVisitedCache`
- * is small and fast, but can have hash collisions. `ExactVisitedCache` has none.
+ * Lowe's cache: remembers which pairs of (set of linearized calls, model state) the search has visited.
+ * `HashedVisitedCache` is small and fast, but can have hash collisions. `ExactVisitedCache` has none.
  *
- * A collision can only make the search skip a valid order. So a legal history may seem illegal, but never the reverse.
- * The search therefore uses the hashed cache first, and confirms an illegal result with the exact cache.
+ * A collision can only make the search skip a valid order. So a legal history may seem illegal, but never the
+ * reverse. The search therefore uses the hashed cache first, and confirms an illegal result with the exact
+ * cache.
  */
 import type { TimedCall } from './models/model.ts';
 
 export interface VisitedCache {
   /** Adds the call to the current set of linearized calls, or removes it if it is in the set. */
   toggle(call: number): void;
-  /** Marks the pair (current set of linearized calls, model state id) as visited. Returns false if it already was. */
+  /**
+   * Marks the pair (current set of linearized calls, model state id) as visited. Returns false if it already
+   * was.
+   */
   add(state: number): boolean;
 }
 
@@ -19,15 +23,15 @@ const SLOT = HASHES + 1;
 const FIRST_SLOTS = 1 << 10;
 
 /**
- * A visited-state cache that identifies a set of calls by a 96-bit Zobrist hash. Adding or removing a call costs only
- * three XORs.
+ * A visited-state cache that identifies a set of calls by a 96-bit Zobrist hash. Adding or removing a call
+ * costs only three XORs.
  */
 export class HashedVisitedCache implements VisitedCache {
   readonly #random: Int32Array;
   readonly #hash = new Int32Array(HASHES);
   /**
-   * A hash table with open addressing. Each slot has four words: the 96-bit hash, then the model state id plus one. A 0
-   * in the last word marks a free slot.
+   * A hash table with open addressing. Each slot has four words: the 96-bit hash, then the model state id
+   * plus one. A 0 in the last word marks a free slot.
    */
   #table = new Int32Array(FIRST_SLOTS * SLOT);
   #slots = FIRST_SLOTS;
@@ -90,9 +94,10 @@ export class HashedVisitedCache implements VisitedCache {
 }
 
 /**
- * A collision-free cache of visited search states. It stores each pair (set of linearized calls, model state) as a
- * short string. Let f be the earliest answered call that is not linearized yet. All answered calls before f are
- * linearized, so the string omits them. Few calls after f are linearized, because they must overlap f. The string is:
+ * A collision-free cache of visited search states. It stores each pair (set of linearized calls, model state)
+ * as a short string. Let f be the earliest answered call that is not linearized yet. All answered calls
+ * before f are linearized, so the string omits them. Few calls after f are linearized, because they must
+ * overlap f. The string is:
  *
  *   f | linearized calls after f | linearized calls without a response | state
  */
@@ -138,8 +143,9 @@ export class ExactVisitedCache implements VisitedCache {
   }
 
   /**
-   * Lists the linearized calls that come after `#first`, the earliest call that is not linearized yet. The loop stops
-   * at the return time of `#first`, because a call that began later cannot be linearized before it.
+   * Lists the linearized calls that come after `#first`, the earliest call that is not linearized yet. The
+   * loop stops at the return time of `#first`, because a call that began later cannot be linearized before
+   * it.
    */
   #linearizedAfterFirst(): string {
     const endMs = this.#calls[this.#order[this.#first] ?? -1]?.returnMs ?? -Infinity;
@@ -161,7 +167,10 @@ function murmurFinish(word: number): number {
   return mixed ^ (mixed >>> 16);
 }
 
-/** Reads an array element whose index the caller knows to be in bounds. `?? 0` only satisfies the type checker. */
+/**
+ * Reads an array element whose index the caller knows to be in bounds. `?? 0` only satisfies the type
+ * checker.
+ */
 function at(numbers: Int32Array | Uint8Array, index: number): number {
   return numbers[index] ?? 0;
 }

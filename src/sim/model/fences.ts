@@ -1,7 +1,7 @@
 /**
- * Fencing tokens in the reference model. A lock is a wait queue of keys under one prefix, which the code calls its
- * `waitQueue`. The lock's fencing token is the create revision of its first key. A key prefix can be fenced by a lock:
- * writes under the prefix then need that lock's token.
+ * Fencing tokens in the reference model. A lock is a wait queue of keys under one prefix, which the code
+ * calls its `waitQueue`. The lock's fencing token is the create revision of its first key. A key prefix can
+ * be fenced by a lock: writes under the prefix then need that lock's token.
  */
 import type {
   FenceOperation,
@@ -41,8 +41,8 @@ export function writeTargetOf(write: WriteOperation): KeyRange {
 }
 
 /**
- * Returns the write as the store executes it. A put with the `sequential` option adds a waiter to a lock's queue: the
- * store appends the revision to the key as 16 digits, and writes that key only if it is absent.
+ * Returns the write as the store executes it. A put with the `sequential` option adds a waiter to a lock's
+ * queue: the store appends the revision to the key as 16 digits, and writes that key only if it is absent.
  */
 export function withSequentialKey(state: ModelState, write: WriteOperation): WriteOperation {
   if (write.type !== 'put' || write.sequential === undefined) return write;
@@ -78,8 +78,9 @@ export function checkFence(
 }
 
 /**
- * Returns the sorted locks whose token is needed to write some key of the span. The guarding lock can change only where
- * a fenced prefix begins or ends. So it is enough to look up the start of the span and the prefix boundaries inside it.
+ * Returns the sorted locks whose token is needed to write some key of the span. The guarding lock can change
+ * only where a fenced prefix begins or ends. So it is enough to look up the start of the span and the prefix
+ * boundaries inside it.
  */
 function waitQueuesGuarding(fences: ModelState['fences'], span: KeySpan): readonly string[] {
   const edges = [span.start];

@@ -37,7 +37,10 @@ interface OperationModel<N extends OpName> {
     operation: OperationOf<N>,
     context: StepContext,
   ) => OperationModelResult<N>;
-  /** How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends it. */
+  /**
+   * How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends
+   * it.
+   */
   readonly workload: N extends WriteName ? readonly WriteGenerator[] : readonly [];
 }
 
@@ -48,12 +51,17 @@ export interface WriteGenerator {
    * workload/requests/operations.ts), or as a step of a random transaction.
    */
   readonly on: 'registers' | 'counters' | 'set' | 'txn';
-  /** The relative frequency. The weights of a request add up to about 100, and so do those of a transaction's step. */
+  /**
+   * The relative frequency. The weights of a request add up to about 100, and so do those of a transaction's
+   * step.
+   */
   readonly weight: number;
   readonly draw: (source: RandomWriteInputs) => WriteOperation;
 }
 
-/** The random parts from which a generator builds a write. Clients share a few keys, so that they conflict. */
+/**
+ * The random parts from which a generator builds a write. Clients share a few keys, so that they conflict.
+ */
 export interface RandomWriteInputs {
   readonly random: RandomStream;
   /** Draws a key that holds text, a key that holds a number, a member of the set, or any of these. */
@@ -82,8 +90,8 @@ export interface StepContext {
 export interface ModelSessionLimits {
   readonly maxSessions: number;
   /**
-   * Whether the session may store one more response. That depends on the encoded size of responses, which the model
-   * does not know. `purpose` tells the response to a write from the cancellation by a `resolve`.
+   * Whether the session may store one more response. That depends on the encoded size of responses, which the
+   * model does not know. `purpose` tells the response to a write from the cancellation by a `resolve`.
    */
   canStoreResponse(request: ResponseToStore, state: ModelState, context: StepContext): boolean;
   /** Returns the failure of a request that reads or returns too many bytes; otherwise null. */
@@ -118,7 +126,10 @@ export interface Oracle {
   historical(query: HistoricalQuery): HistoricalResult | StepFailure;
 }
 
-/** Returns the id that the cluster gives to a lease or session, which is derived from the request's log position. */
+/**
+ * Returns the id that the cluster gives to a lease or session, which is derived from the request's log
+ * position.
+ */
 export function idFromLogPosition({ index, ordinal }: StepContext): bigint {
   return (BigInt(index) << 20n) + BigInt(ordinal);
 }

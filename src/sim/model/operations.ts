@@ -1,10 +1,10 @@
 /**
- * The table of the reference model: for each operation, what it does to the state and how simulated clients draw it.
- * A missing row does not compile.
+ * The table of the reference model: for each operation, what it does to the state and how simulated clients
+ * draw it. A missing row does not compile.
  *
- * A new write with a `key` needs only its row here. The checkers, transactions, fencing and the workload take the rest
- * from the row and from the operation's description in src/ops. Write `step` from that description, not from the
- * handler in src/kv, so that the two do not share mistakes.
+ * A new write with a `key` needs only its row here. The checkers, transactions, fencing and the workload take
+ * the rest from the row and from the operation's description in src/ops. Write `step` from that description,
+ * not from the handler in src/kv, so that the two do not share mistakes.
  */
 
 import type {

@@ -1,4 +1,6 @@
-/** The moves of jobs in the reference model. It shares only the format of the records with the state machine. */
+/**
+ * The moves of jobs in the reference model. It shares only the format of the records with the state machine.
+ */
 import {
   ABANDONED_ERROR,
   DEFAULT_RETRY,
@@ -153,7 +155,9 @@ export class QueueDraft {
   }
 }
 
-/** Deletes records whose lease or time has ended, in the order of their keys, and moves the jobs among them. */
+/**
+ * Deletes records whose lease or time has ended, in the order of their keys, and moves the jobs among them.
+ */
 export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
   const draft = new QueueDraft(state);
   const keys = ended.map(({ key }) => bytesToText(key));

@@ -1,4 +1,7 @@
-/** Everything in the reference model that only reads: gets, scans, earlier revisions, conditions and comparisons. */
+/**
+ * Everything in the reference model that only reads: gets, scans, earlier revisions, conditions and
+ * comparisons.
+ */
 import type {
   Compare,
   Condition,
@@ -78,7 +81,9 @@ export function meetsConditions(
   });
 }
 
-/** Evaluates a transaction's comparison. A missing key has the numbers 0, and no value that could be compared. */
+/**
+ * Evaluates a transaction's comparison. A missing key has the numbers 0, and no value that could be compared.
+ */
 export function evaluateCompare(
   state: ModelState,
   { target, operator, operand }: Compare,

@@ -1,4 +1,6 @@
-/** Applies a request of the log to the reference model. A request with a session takes effect at most once. */
+/**
+ * Applies a request of the log to the reference model. A request with a session takes effect at most once.
+ */
 import type { Failure, Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../kv/contract/request.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';

@@ -100,8 +100,8 @@ export const SESSION_MODELS: OperationModels<SessionOperation['type']> = {
 };
 
 /**
- * Returns the session if it exists and the principal may use it. Unauthenticated clients, which are identified only by
- * address, may use each other's sessions. Nodes may use every session.
+ * Returns the session if it exists and the principal may use it. Unauthenticated clients, which are
+ * identified only by address, may use each other's sessions. Nodes may use every session.
  */
 export function ownedSession(
   state: ModelState,
@@ -122,7 +122,9 @@ function isAddressPrincipal(principal: Principal): boolean {
   return principal.startsWith('address:');
 }
 
-/** Returns the response to the request; null if `resolve` has cancelled it, undefined if the request is new. */
+/**
+ * Returns the response to the request; null if `resolve` has cancelled it, undefined if the request is new.
+ */
 export function storedResponse(
   session: ModelSession,
   sequence: number,

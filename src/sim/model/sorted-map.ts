@@ -1,7 +1,7 @@
 /**
- * An immutable map whose keys are sorted. A change takes O(log n) time and shares all other nodes with the old map, so
- * the linearizability search can keep the state of every step. The tree is a treap (Seidel and Aragon, 1996): a search
- * tree by key, and a heap by the key's hash.
+ * An immutable map whose keys are sorted. A change takes O(log n) time and shares all other nodes with the
+ * old map, so the linearizability search can keep the state of every step. The tree is a treap (Seidel and
+ * Aragon, 1996): a search tree by key, and a heap by the key's hash.
  */
 type Key = string | bigint;
 
@@ -42,7 +42,9 @@ export class SortedMap<K extends Key, V> {
     return this.has(key) ? new SortedMap(removeNode(this.#root, key), this.size - 1) : this;
   }
 
-  /** Returns the values of the keys in [start, end), in the order of the keys. A bound of null means no bound. */
+  /**
+   * Returns the values of the keys in [start, end), in the order of the keys. A bound of null means no bound.
+   */
   values(start: K | null = null, end: K | null = null): V[] {
     const found: V[] = [];
     const visit = (node: Treap<K, V>): void => {

@@ -1,4 +1,6 @@
-/** The state of the reference model, and the functions that read and change its records. A state is immutable. */
+/**
+ * The state of the reference model, and the functions that read and change its records. A state is immutable.
+ */
 
 import type {
   Bytes,
@@ -54,7 +56,10 @@ export interface ModelSession extends ModelLease {
   readonly number: bigint;
   readonly principal: Principal;
   readonly acknowledgedThrough: number;
-  /** The responses that the client has not acknowledged. null stands for a request that `resolve` has cancelled. */
+  /**
+   * The responses that the client has not acknowledged. null stands for a request that `resolve` has
+   * cancelled.
+   */
   readonly responses: readonly { readonly sequence: number; readonly response: OperationResponse | null }[];
 }
 
@@ -79,7 +84,9 @@ export function advanceTime(state: ModelState, clusterTimeMs: number): ModelStat
 /** Up to this length a loop is faster than a Buffer. The checkers convert short keys all the time. */
 const SHORT_BYTES = 12;
 
-/** Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes. */
+/**
+ * Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes.
+ */
 export function bytesToText(bytes: Bytes): string {
   if (bytes.length > SHORT_BYTES) {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

@@ -1,6 +1,7 @@
 /**
- * Transactions in the reference model. All comparisons, also those of nested transactions, see the state before the
- * first step. Each step sees the effects of the earlier steps. If a step fails, the new state is dropped.
+ * Transactions in the reference model. All comparisons, also those of nested transactions, see the state
+ * before the first step. Each step sees the effects of the earlier steps. If a step fails, the new state is
+ * dropped.
  */
 import type {
   Failure,

@@ -1,6 +1,6 @@
 /**
- * Prints a human-readable trace of a simulation. Each line describes one event-loop iteration of a node, in the form
- * "inputs -> effects". In the trace, #n is a disk write, and a log position is shown as index@term.
+ * Prints a human-readable trace of a simulation. Each line describes one event-loop iteration of a node, in
+ * the form "inputs -> effects". In the trace, #n is a disk write, and a log position is shown as index@term.
  *
  *   [    310.0] n1 > asks n2, n3 whether they would vote for it in term 1
  *   [    312.4] n2 > hears that n1 asks it for a vote in term 1: its log (0@0) is at least as up to date as its own
@@ -23,14 +23,20 @@ import {
   isHeartbeat,
 } from './trace-texts.ts';
 
-/** Matches the zero padding in a member id (name#directory id), so that the trace can shorten the id to `n3#2`. */
+/**
+ * Matches the zero padding in a member id (name#directory id), so that the trace can shorten the id to
+ * `n3#2`.
+ */
 const LEADING_ZEROS = /#0{8,}/gu;
 
 /** What a node has received and done since the narrator last printed a line for it. */
 interface PendingLine {
   readonly causes: string[];
   readonly effects: string[];
-  /** The unfinished sentence about the last message sent. Receivers of identical messages are collected in `to`. */
+  /**
+   * The unfinished sentence about the last message sent. Receivers of identical messages are collected in
+   * `to`.
+   */
   lastSend: { readonly before: string; readonly after: string; readonly to: string[] } | null;
   applied: { readonly from: LogIndex; to: LogIndex } | null;
   heartbeats: number;
@@ -62,7 +68,10 @@ export class TracePrinter {
     this.#printLine(nowMs, `== ${what}`);
   }
 
-  /** Adds a received message to the trace. Call it before the node handles the message. Calling it is optional. */
+  /**
+   * Adds a received message to the trace. Call it before the node handles the message. Calling it is
+   * optional.
+   */
   onReceive(message: Message, nowMs: number): void {
     const turn = this.#turns.of(message.to);
     if (isHeartbeat(message)) turn.heartbeats += 1;
@@ -126,8 +135,8 @@ export class TracePrinter {
   }
 
   /**
-   * Adds an input, such as a received message, to the node's pending trace line. If that line already has effects, it
-   * is printed first, so that those effects do not appear to result from this input.
+   * Adds an input, such as a received message, to the node's pending trace line. If that line already has
+   * effects, it is printed first, so that those effects do not appear to result from this input.
    */
   #addCause(node: MemberId, cause: string, nowMs: number): void {
     const turn = this.#turns.of(node);

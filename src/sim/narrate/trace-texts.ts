@@ -2,8 +2,8 @@ import type { Entry, LogIndex, LogPosition, LogWrite, MemberId, Message } from '
 import type { NodeShadow } from '../invariants/model/shadow-logs.ts';
 
 /**
- * Describes a sent message as the words before and after the receiver's name. The caller can then list several
- * receivers in one sentence, such as "asks" + "n2, n3" + "for a vote in term 1".
+ * Describes a sent message as the words before and after the receiver's name. The caller can then list
+ * several receivers in one sentence, such as "asks" + "n2, n3" + "for a vote in term 1".
  */
 export function describeSent(message: Message): { readonly before: string; readonly after: string } {
   const { term } = message;
@@ -45,7 +45,10 @@ export function describeSent(message: Message): { readonly before: string; reado
   }
 }
 
-/** Describes a received message for the trace, and how it compares with the receiver's term, vote and log (`own`). */
+/**
+ * Describes a received message for the trace, and how it compares with the receiver's term, vote and log
+ * (`own`).
+ */
 export function describeReceived(message: Message, own: NodeShadow): string {
   const { before, after } = describeSent(message);
   return `hears that ${message.from} ${before} it ${after}${describeReceiverState(message, own)}`;

@@ -1,7 +1,8 @@
 /**
- * Makes duplicates of client writes that were already answered. The network delivers each duplicate later, on any
- * connection of the same client. This simulates a write that was delayed in the network while the client retried it at
- * another node. The client's session must deduplicate the write. Writes without a session are never duplicated.
+ * Makes duplicates of client writes that were already answered. The network delivers each duplicate later, on
+ * any connection of the same client. This simulates a write that was delayed in the network while the client
+ * retried it at another node. The client's session must deduplicate the write. Writes without a session are
+ * never duplicated.
  */
 import {
   decodeClientFrame,
@@ -16,8 +17,8 @@ type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 /** A generous size limit for decoding: the frames come from Quorate's own encoders and can be trusted. */
 const FRAME_LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 /**
- * Added to the request id of a duplicated write. The client SDK numbers its requests from 1, so it never uses such a
- * high id and ignores the response to the duplicate.
+ * Added to the request id of a duplicated write. The client SDK numbers its requests from 1, so it never uses
+ * such a high id and ignores the response to the duplicate.
  */
 const DUPLICATE_ID_OFFSET = 2 ** 31;
 
@@ -35,7 +36,10 @@ export class WriteDuplicator {
     }
   }
 
-  /** Takes a frame of responses, and returns a duplicate of each write that it answers, each encoded as a frame. */
+  /**
+   * Takes a frame of responses, and returns a duplicate of each write that it answers, each encoded as a
+   * frame.
+   */
   duplicateAnsweredWrites(by: SimulatedSocket, frame: Uint8Array): readonly Uint8Array[] {
     const open = this.#pending.get(by);
     const decoded = decodeServerFrame(frame, FRAME_LIMITS);

@@ -2,13 +2,15 @@ import type { ClientPrincipal } from '../../kv/contract/principal.ts';
 import type { AuthenticationService, Caller } from '../../server/runtime/host/listening.ts';
 import type { HostName } from './network-conditions.ts';
 
-/** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */
+/**
+ * A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`.
+ */
 export interface HostProcess {
   readonly host: HostName;
   readonly isAlive: boolean;
   /**
-   * True for a client that reads a watch stream. The simulator never drops single responses to such a client, because a
-   * real connection loses no messages while it stays open.
+   * True for a client that reads a watch stream. The simulator never drops single responses to such a client,
+   * because a real connection loses no messages while it stays open.
    */
   readonly followsStream?: boolean;
   /**
@@ -16,8 +18,13 @@ export interface HostProcess {
    * @default the address of the process's host
    */
   readonly principal?: () => ClientPrincipal;
-  /** Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node rejects. */
+  /**
+   * Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node rejects.
+   */
   readonly admit?: ((authentication: AuthenticationService) => Caller | null) | undefined;
-  /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
+  /**
+   * Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops
+   * them.
+   */
   run(task: () => void): void;
 }

@@ -1,7 +1,7 @@
 /**
- * Drops, duplicates, reorders and delays Raft messages, like an unreliable network. TCP hides such faults, but the Raft
- * core must not depend on TCP. Peer messages that are not Raft messages rely on ordered delivery and are left
- * unchanged.
+ * Drops, duplicates, reorders and delays Raft messages, like an unreliable network. TCP hides such faults,
+ * but the Raft core must not depend on TCP. Peer messages that are not Raft messages rely on ordered delivery
+ * and are left unchanged.
  */
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';

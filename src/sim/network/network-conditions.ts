@@ -1,12 +1,14 @@
 /**
- * The current network faults, for each directed pair of hosts. The fault schedule may change them at any time, and
- * `network.ts` applies them. The faults are:
+ * The current network faults, for each directed pair of hosts. The fault schedule may change them at any
+ * time, and `network.ts` applies them. The faults are:
  *
- * - Blocked link: nothing arrives. Frames wait, as TCP would retransmit them, and arrive when the link is unblocked.
+ * - Blocked link: nothing arrives. Frames wait, as TCP would retransmit them, and arrive when the link is
+ *   unblocked.
  * - Clogged link: everything arrives, but not before a given time.
- * - Late link: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay short, so
- *   connections do not time out.
- * - Narrow link: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before it.
+ * - Late link: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay
+ *   short, so connections do not time out.
+ * - Narrow link: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before
+ *   it.
  * - Distance: the link joins two zones, and adds a fixed latency for the whole run.
  * - Delay: each frame has a random latency within a range, usually near the minimum.
  * - Packet loss: TCP must retransmit a percentage of frames, which delays them and all later frames.
@@ -25,7 +27,10 @@ export interface DirectedLink {
 
 export interface DelayedLink extends DirectedLink {
   readonly lateMs: number;
-  /** When the fault began. The link's extra latency grows by 1 ms per millisecond from this time, up to `lateMs`. */
+  /**
+   * When the fault began. The link's extra latency grows by 1 ms per millisecond from this time, up to
+   * `lateMs`.
+   */
   readonly sinceMs: number;
 }
 
@@ -51,7 +56,10 @@ export interface MessageFaults {
   readonly doubled: number;
   /** The percentage of messages that are delayed by up to 100 ms, so that later messages overtake them. */
   readonly delayed: number;
-  /** The percentage of messages that are delivered again up to 10 s later, even after a restart of either side. */
+  /**
+   * The percentage of messages that are delivered again up to 10 s later, even after a restart of either
+   * side.
+   */
   readonly replayed: number;
 }
 

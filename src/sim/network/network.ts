@@ -1,7 +1,8 @@
 /**
  * Simulates connections between processes on simulated hosts, subject to the current network faults.
  *
- * - A connection request reaches its target after a delay. The acceptance or rejection travels back with another delay.
+ * - A connection request reaches its target after a delay. The acceptance or rejection travels back with
+ *   another delay.
  * - While a link is blocked, its packets wait until the link is unblocked.
  * - When a process is killed, its host closes its connections, and the other side notices after a delay.
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
@@ -21,7 +22,9 @@ import { SimulatedSocket } from './simulated-socket.ts';
 
 export interface ListeningPort {
   readonly owner: HostProcess;
-  /** Whether clients or other nodes connect to this port. message-faults.ts affects only 'peer' connections. */
+  /**
+   * Whether clients or other nodes connect to this port. message-faults.ts affects only 'peer' connections.
+   */
   readonly kind: 'client' | 'peer';
   accept(socket: SimulatedSocket): void;
 }
@@ -30,7 +33,10 @@ interface NetworkParts {
   readonly kernel: Kernel;
   readonly conditions: NetworkConditions;
   readonly trace: TraceHash;
-  /** Multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. @default 1 */
+  /**
+   * Multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer.
+   * @default 1
+   */
   readonly socketScale?: number;
 }
 
@@ -47,7 +53,10 @@ export class Network implements SocketNetwork {
   #responsesLost = 0;
   readonly #socketScale: number;
 
-  /** `socketScale` multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. */
+  /**
+   * `socketScale` multiplies the size of frames from nodes to clients, so that a few frames fill the send
+   * buffer.
+   */
   constructor({ kernel, conditions, trace, socketScale = 1 }: NetworkParts) {
     this.#socketScale = socketScale;
     this.conditions = conditions;
@@ -64,7 +73,9 @@ export class Network implements SocketNetwork {
     };
   }
 
-  /** Accepts connections at the address until the listening process dies or the returned function is called. */
+  /**
+   * Accepts connections at the address until the listening process dies or the returned function is called.
+   */
   listen(address: Endpoint, port: ListeningPort): () => void {
     const name = formatEndpoint(address);
     this.#ports.set(name, port);
@@ -79,7 +90,10 @@ export class Network implements SocketNetwork {
     return socket;
   }
 
-  /** Sends a connection request. While the link is blocked, the request is retried every second, like a TCP SYN. */
+  /**
+   * Sends a connection request. While the link is blocked, the request is retried every second, like a TCP
+   * SYN.
+   */
   #sendSyn(socket: SimulatedSocket, address: Endpoint): void {
     const { host } = address;
     const { conditions } = this;
@@ -141,7 +155,8 @@ export class Network implements SocketNetwork {
 
   removeSocket(socket: SimulatedSocket): void {
     const pipe = this.#pipes.get(socket);
-    // Keep this direction of the connection while it has messages in transit: they must arrive despite the close.
+    // Keep this direction of the connection while it has messages in transit: they must arrive despite the
+    // close.
     if (pipe?.inFlight.length === 0) this.#pipes.delete(socket);
   }
 
@@ -191,7 +206,8 @@ export class Network implements SocketNetwork {
   }
 
   /**
-   * Delivers a duplicate of a client's write on one of the current connections of the client's host, chosen randomly.
+   * Delivers a duplicate of a client's write on one of the current connections of the client's host, chosen
+   * randomly.
    */
   #deliverDuplicate(host: string, copy: Uint8Array, draws: RandomStream): void {
     const pipes = [...this.#pipes.values()].filter(
@@ -205,8 +221,9 @@ export class Network implements SocketNetwork {
   }
 
   /**
-   * Schedules the arrival of a frame, or of the end of the connection. `bytes` is the frame as altered by a fault; if
-   * given, the receiver gets it instead of the original. The sender's send buffer always counts the original's length.
+   * Schedules the arrival of a frame, or of the end of the connection. `bytes` is the frame as altered by a
+   * fault; if given, the receiver gets it instead of the original. The sender's send buffer always counts the
+   * original's length.
    */
   #send(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
@@ -262,8 +279,8 @@ export class Network implements SocketNetwork {
   }
 
   /**
-   * Delivers old Raft messages again, on the current connection between the two nodes. That connection may be newer
-   * than `old`, on which the messages were first sent.
+   * Delivers old Raft messages again, on the current connection between the two nodes. That connection may be
+   * newer than `old`, on which the messages were first sent.
    */
   #redeliverOldFrame(old: Pipe, bytes: Uint8Array): void {
     const from = old.from.owner.host;
@@ -294,7 +311,9 @@ export class Network implements SocketNetwork {
     return this.conditions.isBlocked(from.owner.host, to.owner.host);
   }
 
-  /** Closes all connections of a killed process, as the operating system does, so that the other sides notice. */
+  /**
+   * Closes all connections of a killed process, as the operating system does, so that the other sides notice.
+   */
   closeConnectionsOf(owner: HostProcess): void {
     for (const pipe of this.#pipesOf(owner)) this.#send(pipe, { type: 'end' });
   }
@@ -310,7 +329,10 @@ export class Network implements SocketNetwork {
     }
   }
 
-  /** Drops the connections of a failed machine without closing them. The other sides notice nothing (half-open). */
+  /**
+   * Drops the connections of a failed machine without closing them. The other sides notice nothing
+   * (half-open).
+   */
   dropConnectionsSilently(owner: HostProcess): void {
     for (const pipe of this.#pipesOf(owner)) this.#pipes.delete(pipe.from);
   }
@@ -343,22 +365,25 @@ interface Pipe {
   readonly kind: 'client' | 'peer';
   /** True for the direction from the side that accepted the connection to the side that dialed. */
   readonly isFromServer: boolean;
-  /** The time at which the most recently sent message will arrive. Later messages never arrive before this time. */
+  /**
+   * The time at which the most recently sent message will arrive. Later messages never arrive before this
+   * time.
+   */
   lastArrivalMs: number;
   /** The messages in transit, in the order of sending, which is also the order of arrival. */
   readonly inFlight: { readonly delivery: Delivery; readonly bytes: Uint8Array | undefined }[];
   /** How many messages in `inFlight` are overdue because the link between the two hosts is blocked. */
   held: number;
   /**
-   * The number of frames delivered so far. The network injects duplicated or replayed messages only after two frames
-   * have arrived, so that it does not disturb the handshake.
+   * The number of frames delivered so far. The network injects duplicated or replayed messages only after two
+   * frames have arrived, so that it does not disturb the handshake.
    */
   framesArrived: number;
 }
 
 /**
- * Whether the first frame in this direction has arrived. That frame belongs to the handshake, so the simulator drops
- * responses to a client only after it has arrived.
+ * Whether the first frame in this direction has arrived. That frame belongs to the handshake, so the
+ * simulator drops responses to a client only after it has arrived.
  */
 function hasFirstFrame({ framesArrived }: Pipe): boolean {
   return framesArrived >= 1;

@@ -1,6 +1,6 @@
 /**
- * One side of a simulated connection, which behaves like a WebSocket of the `ws` library. Messages arrive in order
- * while the connection lasts. The socket learns of a remote close after a delay, or never (half-open).
+ * One side of a simulated connection, which behaves like a WebSocket of the `ws` library. Messages arrive in
+ * order while the connection lasts. The socket learns of a remote close after a delay, or never (half-open).
  */
 import type { DialedSocket } from '../../transport/index.ts';
 import type { HostProcess } from './host-process.ts';
@@ -37,8 +37,8 @@ export class SimulatedSocket implements DialedSocket {
   #bytesInFlight = 0;
   readonly #scale: number;
   /**
-   * The `sent` callbacks that wait for the send buffer to drain. Each callback is called once another `leftBytes` bytes
-   * have left the buffer.
+   * The `sent` callbacks that wait for the send buffer to drain. Each callback is called once another
+   * `leftBytes` bytes have left the buffer.
    */
   readonly #sendCallbacks: { leftBytes: number; readonly sent: () => void }[] = [];
 
@@ -117,7 +117,9 @@ export class SimulatedSocket implements DialedSocket {
     for (const delivery of this.#unread.splice(0)) this.#receive(delivery);
   }
 
-  /** Called by the network when the connection is accepted: links this socket to the socket at the other end. */
+  /**
+   * Called by the network when the connection is accepted: links this socket to the socket at the other end.
+   */
   connect(other: SimulatedSocket): void {
     this.#other = other;
     if (this.#state === 'connecting') this.#state = 'open';
@@ -128,7 +130,10 @@ export class SimulatedSocket implements DialedSocket {
     if (this.#state === 'open') this.#emit('open');
   }
 
-  /** Called by the network if no process listens at the dialed address. Emits ECONNREFUSED and closes the socket. */
+  /**
+   * Called by the network if no process listens at the dialed address. Emits ECONNREFUSED and closes the
+   * socket.
+   */
   rejectConnection(reason: string): void {
     if (this.#state !== 'connecting') return;
     this.#emit('error', Object.assign(new Error(reason), { code: 'ECONNREFUSED' }));
@@ -142,7 +147,9 @@ export class SimulatedSocket implements DialedSocket {
     this.#end();
   }
 
-  /** Frees `bytes` bytes in the send buffer. The network calls this when it has delivered or dropped a frame. */
+  /**
+   * Frees `bytes` bytes in the send buffer. The network calls this when it has delivered or dropped a frame.
+   */
   releaseBytes(bytes: number): void {
     this.#bytesInFlight -= bytes;
     for (const each of this.#sendCallbacks) each.leftBytes -= bytes;

@@ -1,7 +1,8 @@
 /**
- * Wraps a node's log store, and reports durable writes and read entries to the invariant checkers. After a truncation
- * the wrapper immediately reads the new entries back, as a leader would do later. This reliably detects a store that
- * still returns truncated entries, for example from a cache; ordinary reads would hit such a bug only rarely.
+ * Wraps a node's log store, and reports durable writes and read entries to the invariant checkers. After a
+ * truncation the wrapper immediately reads the new entries back, as a leader would do later. This reliably
+ * detects a store that still returns truncated entries, for example from a cache; ordinary reads would hit
+ * such a bug only rarely.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogWrite } from '../../raft/contract/io.ts';
@@ -15,7 +16,10 @@ import type { SimulatedProcess } from './simulated-process.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;
 
-/** Returns the wrapped log store. Its callbacks run through `self.run`, so they wait while the process is paused. */
+/**
+ * Returns the wrapped log store. Its callbacks run through `self.run`, so they wait while the process is
+ * paused.
+ */
 export function observedLog(
   log: LogStore,
   node: MemberId,
@@ -23,13 +27,16 @@ export function observedLog(
   observe: (observation: Observation) => void,
   kernel: Kernel,
 ): LogStore {
-  /** A counter that increases when a truncation begins and again when it ends: it is odd during a truncation. */
+  /**
+   * A counter that increases when a truncation begins and again when it ends: it is odd during a truncation.
+   */
   let truncations = 0;
   const read: LogStore['read'] = (from, to, maxBytes, done) => {
     const before = truncations;
     kernel.expectMicrotasks();
     log.read(from, to, maxBytes, (error, entries) => {
-      // A read that overlaps a truncation may or may not see the removed entries, so do not report it to the checkers.
+      // A read that overlaps a truncation may or may not see the removed entries, so do not report it to the
+      // checkers.
       const isSettled = before % 2 === 0 && truncations === before;
       if (error === null && isSettled) observe({ type: 'read', node, from, entries });
       done(error, entries);
@@ -37,8 +44,8 @@ export function observedLog(
   };
   const readBack = ({ truncateFrom, append }: LogWrite): void => {
     const last = append.at(-1)?.index ?? 0;
-    // Read twice: all entries from the truncation point on, and then only the last entry. The log store starts these
-    // two reads at different database keys, and either lookup could return truncated entries.
+    // Read twice: all entries from the truncation point on, and then only the last entry. The log store
+    // starts these two reads at different database keys, and either lookup could return truncated entries.
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
         if (error === null || !self.isAlive || isIoError(error)) return;
@@ -77,7 +84,9 @@ export function observedLog(
   };
 }
 
-/** Reads all entries that the log contained when it was opened, from the first uncompacted entry to the last. */
+/**
+ * Reads all entries that the log contained when it was opened, from the first uncompacted entry to the last.
+ */
 export async function readRecoveredEntries(log: LogStore): Promise<readonly Entry[]> {
   const { base, last } = log.recovered;
   const entries: Entry[] = [];

@@ -1,4 +1,7 @@
-/** What the runs with a cluster of their own (sim/access, sim/import, sim/swarm/queue, sim/swarm/transact) have in common. */
+/**
+ * What the runs with a cluster of their own (sim/access, sim/import, sim/swarm/queue, sim/swarm/transact)
+ * have in common.
+ */
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';

@@ -1,4 +1,7 @@
-/** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
+/**
+ * Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the
+ * simulator.
+ */
 
 import type { StateLimits } from '../../kv/cost/limits.ts';
 import type { RaftOutput } from '../../raft/contract/io.ts';
@@ -35,7 +38,10 @@ import type { SimulatedProcess } from './simulated-process.ts';
 export interface NodeTuning {
   readonly runtimeTuning: Partial<RuntimeTuning>;
   readonly stateLimits: StateLimits;
-  /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
+  /**
+   * The size of a snapshot chunk.
+   * @default 2,048, so that even the snapshot of a small state has several chunks
+   */
   readonly snapshotChunkBytes?: number;
   readonly scrubPace?: ScrubSchedule;
   /** How long one iteration of the node's event loop takes, in virtual milliseconds. @default 0 */
@@ -48,17 +54,23 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   readonly kernel: Kernel;
   readonly network: Network;
   readonly random: RandomStream;
-  /** A stream of its own, so that the ids do not shift the timeouts that recorded seeds draw from `random`. */
+  /**
+   * A stream of its own, so that the ids do not shift the timeouts that recorded seeds draw from `random`.
+   */
   readonly processIds: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
   /**
-   * Returns the free disk space, or null if it is unknown. After a null result the node stops calling this function.
+   * Returns the free disk space, or null if it is unknown. After a null result the node stops calling this
+   * function.
    */
   freeBytes(this: void): number | null;
   logReadDelayMs(this: void): number;
   observe(this: void, observation: Observation): void;
-  /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */
+  /**
+   * Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new
+   * directory.
+   */
   incarnation(this: void): string;
   onOpened(this: void, member: MemberId): void;
   /** Called when the node has opened its ports. */
@@ -152,8 +164,8 @@ function callerOf(client: SimulatedSocket | null, authentication: Authentication
 }
 
 /**
- * Wraps a data directory. The wrapper tells the invariant checkers which member owns the directory, and which entries
- * its log contains when it is opened.
+ * Wraps a data directory. The wrapper tells the invariant checkers which member owns the directory, and which
+ * entries its log contains when it is opened.
  */
 function observedDirectory(
   directory: NodeDirectory,
@@ -258,16 +270,17 @@ function identityOf({ identity }: NodeDirectory): DirectoryIdentity {
 }
 
 /**
- * Returns the incarnation (the id of a data directory) for a node's `position`-th directory. Simulated incarnations are
- * sequential, so traces can show the second directory of node n3 as `n3#2`.
+ * Returns the incarnation (the id of a data directory) for a node's `position`-th directory. Simulated
+ * incarnations are sequential, so traces can show the second directory of node n3 as `n3#2`.
  */
 export function incarnationAt(position: number): string {
   return position.toString(16).padStart(32, '0');
 }
 
 /**
- * Returns the hooks that report the node's messages, writes, applied entries and reads to the invariant checkers. Every
- * node also reports a hash of its state at every 16th log index, so that the checkers can compare the nodes' states.
+ * Returns the hooks that report the node's messages, writes, applied entries and reads to the invariant
+ * checkers. Every node also reports a hash of its state at every 16th log index, so that the checkers can
+ * compare the nodes' states.
  */
 export function createLoopObserver(
   member: () => MemberId,

@@ -1,6 +1,6 @@
 /**
- * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
- * process runs the production class `RunningNode` on simulated hardware.
+ * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any.
+ * Each process runs the production class `RunningNode` on simulated hardware.
  */
 
 import type { MemberId } from '../../raft/contract/types.ts';
@@ -34,14 +34,18 @@ export interface SimulationContext {
   readonly random: RandomSource;
   observe(observation: Observation): void;
   note(line: () => string): void;
-  /** Called when a node's process exits without being killed: with its fatal error, or null after an orderly stop. */
+  /**
+   * Called when a node's process exits without being killed: with its fatal error, or null after an orderly
+   * stop.
+   */
   ended(node: SimulatedNode, error: QuorateError | null): void;
 }
 
 /**
  * How a node crashes:
  * - `kill`: only the process dies. The page cache survives, and the operating system closes the connections.
- * - `power cut`: the whole machine fails. Unsynced writes may be lost, and the connections are left half-open.
+ * - `power cut`: the whole machine fails. Unsynced writes may be lost, and the connections are left
+ *   half-open.
  */
 export type CrashKind = 'kill' | 'power cut';
 
@@ -72,15 +76,21 @@ export class SimulatedNode {
   readonly settings: NodeSettings;
   readonly disk: SimulatedDisk;
   /**
-   * The free space that the node's disk reports; null for unknown. If it is null when a process starts, that process
-   * does not poll the free space, which saves simulation events.
+   * The free space that the node's disk reports; null for unknown. If it is null when a process starts, that
+   * process does not poll the free space, which saves simulation events.
    */
   freeBytes: number | null;
-  /** The extra latency of each log read, cached or not. It simulates the replay of a large log after a restart. */
+  /**
+   * The extra latency of each log read, cached or not. It simulates the replay of a large log after a
+   * restart.
+   */
   logReadDelayMs = 0;
   /** The feature levels (wire and storage format versions) that the node supports from its next start on. */
   levels: VersionRange = FEATURE_LEVELS;
-  /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
+  /**
+   * Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the
+   * process.
+   */
   readonly diskStepListeners = new Set<(step: DiskWriteStage) => void>();
   /** Callbacks that run when a process of this node first reports that it is ready. */
   readonly onReady = new Set<() => void>();
@@ -90,8 +100,8 @@ export class SimulatedNode {
   #listening: ListeningProcess | null = null;
   #starts = 0;
   /**
-   * When each software version last ran on this node. A version is identified by the highest feature level (version of
-   * the wire and storage formats) that it supports.
+   * When each software version last ran on this node. A version is identified by the highest feature level
+   * (version of the wire and storage formats) that it supports.
    */
   readonly #ranUntilMs = new Map<number, number>();
   #directories = 0;
@@ -108,7 +118,10 @@ export class SimulatedNode {
     this.#world = world;
   }
 
-  /** True if the process was asked to stop but is still running, because it gives its clients time to disconnect. */
+  /**
+   * True if the process was asked to stop but is still running, because it gives its clients time to
+   * disconnect.
+   */
   get isStopping(): boolean {
     return this.#stopping && this.isRunning;
   }
@@ -118,8 +131,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Returns the latest time at which this node ran a software version that supports the feature level (format version)
-   * `level`; -Infinity if it never has.
+   * Returns the latest time at which this node ran a software version that supports the feature level (format
+   * version) `level`; -Infinity if it never has.
    */
   lastSupportedLevelAtMs(level: number): number {
     if (this.#process !== null && this.#process.maxLevel >= level) return this.#world.kernel.now();
@@ -134,7 +147,10 @@ export class SimulatedNode {
     return this.#process?.running ?? null;
   }
 
-  /** How long the oldest request for a read index has been unanswered, by the node's clock; 0 if there is none. */
+  /**
+   * How long the oldest request for a read index has been unanswered, by the node's clock; 0 if there is
+   * none.
+   */
   get readIndexAgeMs(): number {
     const requestedAt = this.running?.runtime?.loop.oldestReadIndexRequestAt ?? Infinity;
     return Math.max(0, (this.#process?.self.clock.now() ?? 0) - requestedAt);
@@ -150,8 +166,9 @@ export class SimulatedNode {
   }
 
   /**
-   * True if the node needs a snapshot, because the leader has compacted entries that the node lacks. Also true while
-   * the process runs but its Raft core has not started yet, for example after the node has lost all its data.
+   * True if the node needs a snapshot, because the leader has compacted entries that the node lacks. Also
+   * true while the process runs but its Raft core has not started yet, for example after the node has lost
+   * all its data.
    */
   get needsSnapshot(): boolean {
     return this.running !== null && (this.running.runtime?.isCatchingUp ?? true);
@@ -167,8 +184,9 @@ export class SimulatedNode {
   }
 
   /**
-   * Simulates low disk space: sets the reported free space to `share` times the setting `diskReserveBytes`. A `share`
-   * of null restores the initial free space. Has no effect if the disk does not report its free space.
+   * Simulates low disk space: sets the reported free space to `share` times the setting `diskReserveBytes`. A
+   * `share` of null restores the initial free space. Has no effect if the disk does not report its free
+   * space.
    */
   setFreeSpace(share: number | null): void {
     if (this.freeBytes === null) return;
@@ -178,7 +196,8 @@ export class SimulatedNode {
   }
 
   /**
-   * True if a disk operation has ever failed or disk space has been low. Only then may a process exit with IO_FAILED.
+   * True if a disk operation has ever failed or disk space has been low. Only then may a process exit with
+   * IO_FAILED.
    */
   get hasHadDiskFault(): boolean {
     return this.disk.hasFailedIo || this.#hasRunLow;
@@ -211,8 +230,8 @@ export class SimulatedNode {
     disk.onStep = (step) => {
       for (const watch of this.diskStepListeners) watch(step);
     };
-    // The simulator cannot interrupt running code, so a killed process still finishes its current event-loop turn.
-    // Ignore what the process reports after the kill, because a real process would already be dead.
+    // The simulator cannot interrupt running code, so a killed process still finishes its current event-loop
+    // turn. Ignore what the process reports after the kill, because a real process would already be dead.
     let isReady = false;
     const observe = (observation: Observation): void => {
       if (!self.isAlive) return;
@@ -294,7 +313,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Asks this node to bootstrap a cluster, as `quorate init` does. `done` gets the cluster id, or null after a rejection.
+   * Asks this node to bootstrap a cluster, as `quorate init` does. `done` gets the cluster id, or null after
+   * a rejection.
    */
   init(options: InitOptions, done: (cluster: string | null) => void = () => {}): void {
     const process = this.#process;
@@ -314,7 +334,10 @@ export class SimulatedNode {
     });
   }
 
-  /** Asks this node to change the members or the placement, as the HTTP API does. A rejection (a QuorateError) is ignored. */
+  /**
+   * Asks this node to change the members or the placement, as the HTTP API does. A rejection (a QuorateError)
+   * is ignored.
+   */
   changeMembers(change: MemberChange): void {
     const process = this.#process;
     process?.self.run(() => {

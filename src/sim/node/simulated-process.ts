@@ -1,8 +1,8 @@
 /**
- * One simulated process of a node, from start to exit. All events reach the process through this class. While the
- * process is paused (SIGSTOP, a long garbage collection, a busy machine), its events are queued and later delivered in
- * order. A dead process gets no events. The process has its own clock, which may run fast or slow and jump ahead, but
- * never goes back (CLOCK_MONOTONIC).
+ * One simulated process of a node, from start to exit. All events reach the process through this class. While
+ * the process is paused (SIGSTOP, a long garbage collection, a busy machine), its events are queued and later
+ * delivered in order. A dead process gets no events. The process has its own clock, which may run fast or
+ * slow and jump ahead, but never goes back (CLOCK_MONOTONIC).
  */
 import type { Cancel } from '../../base/clock.ts';
 import type { HostClock } from '../../server/runtime/host/node-host.ts';
@@ -28,8 +28,8 @@ export class SimulatedProcess implements HostProcess {
   readonly host: string;
   readonly clock: HostClock;
   /**
-   * True while the tasks of this process may settle promises, as during startup and shutdown. The simulation kernel
-   * then runs promise callbacks after each task, which slows the simulation down.
+   * True while the tasks of this process may settle promises, as during startup and shutdown. The simulation
+   * kernel then runs promise callbacks after each task, which slows the simulation down.
    */
   usesPromises = true;
   /** The number of HTTP and etcd requests in this process. Their adapters use promises, too. */
@@ -39,15 +39,18 @@ export class SimulatedProcess implements HostProcess {
   #alive = true;
   #pausedUntilMs = 0;
   #queuedTasks: (() => void)[] = [];
-  /** The value of the process's clock at the virtual time `#anchorMs`. Since then the clock has advanced at `#rate`. */
+  /**
+   * The value of the process's clock at the virtual time `#anchorMs`. Since then the clock has advanced at
+   * `#rate`.
+   */
   #clockMs = 1_000;
   #anchorMs: number;
   #rate = 1;
   readonly #timers = new Set<ProcessTimer>();
 
   /**
-   * `crashed` is called with each uncaught error of the process. `turnMs` delays every `endOfTurn` callback, which
-   * simulates the duration of one event-loop iteration.
+   * `crashed` is called with each uncaught error of the process. `turnMs` delays every `endOfTurn` callback,
+   * which simulates the duration of one event-loop iteration.
    */
   constructor({ host, kernel, crashed, turnMs = 0 }: SimulatedProcessParts) {
     this.host = host;
@@ -133,8 +136,8 @@ export class SimulatedProcess implements HostProcess {
   }
 
   /**
-   * Schedules the timer as a simulation event. If the timer fires while the process is paused, its task is queued, and
-   * the timer can still be cancelled until the task runs.
+   * Schedules the timer as a simulation event. If the timer fires while the process is paused, its task is
+   * queued, and the timer can still be cancelled until the task runs.
    */
   #armTimer(timer: ProcessTimer): void {
     const realMs = Math.max(0, timer.dueMs - this.#readClock()) / this.#rate;

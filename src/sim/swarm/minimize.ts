@@ -1,7 +1,7 @@
 /**
- * Reduces the faults of a failing run to a minimal set that still violates the same invariant (delta debugging, Zeller
- * and Hildebrandt 2002). The simulator uses independent random streams, so removing a fault changes the rest of the run
- * as little as possible.
+ * Reduces the faults of a failing run to a minimal set that still violates the same invariant (delta
+ * debugging, Zeller and Hildebrandt 2002). The simulator uses independent random streams, so removing a fault
+ * changes the rest of the run as little as possible.
  */
 
 import { messageOf } from '../../wire/thrown.ts';
@@ -9,7 +9,10 @@ import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 
-/** Identifies a failure: returns the name of the violated invariant, or the first line of any other error's message. */
+/**
+ * Identifies a failure: returns the name of the violated invariant, or the first line of any other error's
+ * message.
+ */
 export function failureSignature(error: unknown): string {
   if (error instanceof InvariantViolation) return error.invariant;
   const message = messageOf(error);
@@ -28,9 +31,10 @@ export interface MinimalFaults {
 }
 
 /**
- * Searches for the smallest subset of the plan's faults that still reproduces the failure `signature` (as returned by
- * `failureSignature`). Uses at most `maxRuns` runs. `run` must reject when an invariant is violated. `mayRun` is asked
- * before each run, with the result so far, and ends the search by returning false.
+ * Searches for the smallest subset of the plan's faults that still reproduces the failure `signature` (as
+ * returned by `failureSignature`). Uses at most `maxRuns` runs. `run` must reject when an invariant is
+ * violated. `mayRun` is asked before each run, with the result so far, and ends the search by returning
+ * false.
  */
 export async function minimize(
   plan: RunPlan,

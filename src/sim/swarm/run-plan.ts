@@ -19,7 +19,10 @@ const SCENARIOS = [
   ['range transactions', TransactRun],
 ] as const;
 
-/** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */
+/**
+ * Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK
+ * throws.
+ */
 export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
   const faults = plan.faults.filter(
     ({ spec }) => spec.kind !== 'impaired nodes' && !SCENARIOS.some(([kind]) => kind === spec.kind),

@@ -14,7 +14,10 @@ export type SeedVerdict =
 
 export interface SeedOptions {
   readonly plan: PlanOptions;
-  /** If true, each seed is run twice and the trace hashes are compared, to check that the run is deterministic. */
+  /**
+   * If true, each seed is run twice and the trace hashes are compared, to check that the run is
+   * deterministic.
+   */
   readonly twice?: boolean;
 }
 

@@ -1,10 +1,11 @@
 /**
- * Runs one simulation. An operator bootstraps the cluster, and clients send requests. Phases with faults alternate with
- * fault-free phases, in which the cluster must recover. An invariant violation ends the run with an error.
+ * Runs one simulation. An operator bootstraps the cluster, and clients send requests. Phases with faults
+ * alternate with fault-free phases, in which the cluster must recover. An invariant violation ends the run
+ * with an error.
  *
- * checks/fork-tolerant-checks.ts applies throughout. checks/single-history-checks.ts applies until the faults make a
- * second history possible; from then on checks/fork-audit.ts takes its place. After a recovery, the invariants
- * of Raft go on for each cluster by itself (recoveries/).
+ * checks/fork-tolerant-checks.ts applies throughout. checks/single-history-checks.ts applies until the faults
+ * make a second history possible; from then on checks/fork-audit.ts takes its place. After a recovery, the
+ * invariants of Raft go on for each cluster by itself (recoveries/).
  */
 import type { MemberId } from '../../raft/index.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -115,7 +116,9 @@ class Simulation {
   #isHealed = false;
   /** True once a cluster can have two histories, or a restore has made an unrelated one. */
   #isBeyondRaft = false;
-  /** The number of fault phases so far. A delayed check uses it to detect that a new fault phase has begun. */
+  /**
+   * The number of fault phases so far. A delayed check uses it to detect that a new fault phase has begun.
+   */
   #faultPhases = 0;
   #settledAtMs = 0;
 
@@ -161,9 +164,10 @@ class Simulation {
     const isMember = (endpoint: string): boolean =>
       this.#members.some((node) => formatEndpoint(node.settings.clientListen) === endpoint);
     this.#clients = createPlanClients(plan, this, { endpoints, isMember }, this.#locks, this.#recording);
-    // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
-    // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
-    // run. `init` needs every initial member, so no node has to serve before all of them have joined.
+    // The simulator checks that healthy nodes answer probe requests in time. With membership changes
+    // (`plan.spares > 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are
+    // probed only at the end of the run. `init` needs every initial member, so no node has to serve before
+    // all of them have joined.
     const isExempt = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       this.#singleHistory.tolerance !== 'intact majority' ||
@@ -186,7 +190,9 @@ class Simulation {
     );
   }
 
-  /** With a placement the voters change, so the nodes must be a majority of every list that may be in force. */
+  /**
+   * With a placement the voters change, so the nodes must be a majority of every list that may be in force.
+   */
   #isMajority(nodes: readonly SimulatedNode[]): boolean {
     if (this.#plan.zoning === null) return 2 * nodes.length > this.nodes.length;
     return this.#singleHistory.archive.requiredVoterSets.every(
@@ -461,7 +467,10 @@ class Simulation {
     this.#forks.resetDeadlines();
   }
 
-  /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
+  /**
+   * Returns whether the cluster has one history and an intact majority, and notes when it has lost that
+   * majority.
+   */
   #recheckIntactMajority(): boolean {
     if (this.#singleHistory.tolerance !== 'intact majority') return false;
     if (this.#forkTolerant.creation.bootstrappedClusterCount === 0 || this.#corrupt.hasIntactMajority) {
@@ -509,7 +518,10 @@ class Simulation {
     }
   }
 
-  /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
+  /**
+   * Checks the final state of a cluster that must have recovered by itself. Returns false for any other
+   * cluster.
+   */
   async #checkRecovery(): Promise<boolean> {
     if (!this.#recheckIntactMajority()) return false;
     const restFromMs = this.kernel.now();

@@ -1,7 +1,7 @@
 /**
- * Creates the clients of a simulation run, on a few simulated machines. The clients of a machine share one SDK
- * instance, which tests that the SDK delivers each response to the right client. Some machines can reach only one or
- * two nodes, so those nodes must forward the requests to the leader.
+ * Creates the clients of a simulation run, on a few simulated machines. The clients of a machine share one
+ * SDK instance, which tests that the SDK delivers each response to the right client. Some machines can reach
+ * only one or two nodes, so those nodes must forward the requests to the leader.
  */
 import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
@@ -29,14 +29,15 @@ import { WatchClient } from './watcher.ts';
 const CLIENT_SUFFIXES = ['a', 'b', 'c'] as const;
 const PINNED_PERCENT = 50;
 /**
- * The percentage of clients that only read. Such clients never block on a write, so they keep testing reads while a
- * node cannot commit.
+ * The percentage of clients that only read. Such clients never block on a write, so they keep testing reads
+ * while a node cannot commit.
  */
 const READER_PERCENT = 25;
 /** The percentage of client machines that use sessions. The others test the behavior without sessions. */
 const SESSIONS_PERCENT = 60;
 /**
- * The session TTLs to choose from. With the short ones, sessions expire during failovers or are renewed just in time.
+ * The session TTLs to choose from. With the short ones, sessions expire during failovers or are renewed just
+ * in time.
  */
 const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
 /** The number of client machines that run a `LeaseHolder`. */
@@ -97,7 +98,10 @@ export interface AllClientsOptions {
    * @default none: all reads are linearizable or local
    */
   readonly levels?: readonly RequestedReadLevel[];
-  /** The checker to which lock clients report the responses that they get. @default null: no client uses a lock */
+  /**
+   * The checker to which lock clients report the responses that they get.
+   * @default null: no client uses a lock
+   */
   readonly locks?: LockChecker | null;
   /** Whether each machine has clients that write keys with a time to live. @default false */
   readonly hasExpiringKeys?: boolean;
@@ -107,7 +111,10 @@ export interface AllClientsOptions {
   readonly isNearLimits?: boolean;
   /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
   readonly floodMachines?: number;
-  /** The nodes to which clients of the HTTP and etcd APIs send requests. @default none: there are no such clients */
+  /**
+   * The nodes to which clients of the HTTP and etcd APIs send requests.
+   * @default none: there are no such clients
+   */
   readonly adapterNodes?: readonly SimulatedNode[];
 }
 
@@ -139,8 +146,8 @@ export function createClients(
   const bulkClients: BulkClient[] = [];
   const clients = hosts.flatMap((host, position) => {
     const shape = random.stream(`client ${host} shape`);
-    // A pinned machine connects to only one or two nodes. The first machine is never pinned, so that at least one
-    // machine can fail over to any node.
+    // A pinned machine connects to only one or two nodes. The first machine is never pinned, so that at least
+    // one machine can fail over to any node.
     const isPinned = shape.chance(PINNED_PERCENT) && position > 0;
     const reach = {
       seeds: isPinned ? generateEndpoints(endpoints, shape) : endpoints,
@@ -246,8 +253,8 @@ export function createClients(
 }
 
 /**
- * Draws the one or two nodes that a client machine may connect to. If there are two, the SDK retries slow requests at
- * the other node.
+ * Draws the one or two nodes that a client machine may connect to. If there are two, the SDK retries slow
+ * requests at the other node.
  */
 function generateEndpoints(endpoints: readonly string[], shape: RandomStream): readonly string[] {
   const first = shape.below(endpoints.length);

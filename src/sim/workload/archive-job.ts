@@ -1,6 +1,6 @@
 /**
- * `quorate snapshot save --every --keep --log`, with the product's archiver on a directory in memory. The job is killed
- * now and then, stays away until nodes have compacted their logs, and has writes that fail halfway.
+ * `quorate snapshot save --every --keep --log`, with the product's archiver on a directory in memory. The job
+ * is killed now and then, stays away until nodes have compacted their logs, and has writes that fail halfway.
  */
 import { EventEmitter } from 'node:events';
 

@@ -1,9 +1,9 @@
 /**
- * A client that sends large requests, each of which writes, compares, reads or deletes about a hundred keys. It also
- * lets leases with that many keys expire. This tests requests that a node executes in steps, over several event-loop
- * turns, while other requests wait (src/kv/entry/partially-applied-entry.ts, src/server/loop/writes/long-writes.ts). After the
- * faults have stopped, the client sends a final read through the same SDK instance, to check that the SDK has
- * recovered.
+ * A client that sends large requests, each of which writes, compares, reads or deletes about a hundred keys.
+ * It also lets leases with that many keys expire. This tests requests that a node executes in steps, over
+ * several event-loop turns, while other requests wait (src/kv/entry/partially-applied-entry.ts,
+ * src/server/loop/writes/long-writes.ts). After the faults have stopped, the client sends a final read
+ * through the same SDK instance, to check that the SDK has recovered.
  *
  * In a run with scaled-down limits, the client uses a few large records instead (requests/large-records.ts).
  */
@@ -29,12 +29,17 @@ import type { WorkloadRequest } from './requests/operations.ts';
 import { withRandomReadLevel } from './requests/read-levels.ts';
 
 const KEYS = 160;
-/** The most puts in one transaction. A transaction may have 128 operations, so this leaves room for other steps. */
+/**
+ * The most puts in one transaction. A transaction may have 128 operations, so this leaves room for other
+ * steps.
+ */
 const MAX_PUTS = 120;
 const MAX_PAUSE_MS = 800;
 const TTLS_MS = [300, 1_500] as const;
 const NO_LEASE = 0n;
-/** The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection. */
+/**
+ * The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection.
+ */
 const SERVED_WITHIN_MS = 8_000;
 
 export const CLIENTS_SERVED_INVARIANT = 'every client is served after healing';
@@ -125,7 +130,10 @@ export class BulkClient {
     return { type: 'read', query: this.#generateScan(), level, minRevision: 0 };
   }
 
-  /** Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request fails. */
+  /**
+   * Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request
+   * fails.
+   */
   async #grantLease(): Promise<bigint> {
     return (
       grantedLeaseId(await this.#runtime.sendUnrecorded(leaseGrantRequest(this.#draws.pick(TTLS_MS)))) ??
@@ -146,8 +154,9 @@ export class BulkClient {
   }
 
   /**
-   * Draws a transaction that deletes the first half of this client's keys and writes some of the second half. The last
-   * step is an increment. If the incremented key is not numeric, that step fails and rolls the transaction back.
+   * Draws a transaction that deletes the first half of this client's keys and writes some of the second half.
+   * The last step is an increment. If the incremented key is not numeric, that step fails and rolls the
+   * transaction back.
    */
   #generateDeleteAndPutTxn(): Operation {
     const range = { start: keyAt(0), end: keyAt(KEYS / 2) };

@@ -1,11 +1,11 @@
 /**
- * A client that writes keys with a time to live, and checks that none expires early. A key must last for its time from
- * the moment when the write that set it was sent. The check uses the simulator's exact time.
+ * A client that writes keys with a time to live, and checks that none expires early. A key must last for its
+ * time from the moment when the write that set it was sent. The check uses the simulator's exact time.
  *
  *   put or increment with ttlMs ─► change the key, often at the last moment ─► read it until it is gone
  *
- * The client records its requests, so the replay checker also compares every deadline and every deletion with the
- * model.
+ * The client records its requests, so the replay checker also compares every deadline and every deletion with
+ * the model.
  */
 import type {
   Bytes,
@@ -27,7 +27,10 @@ export const EXPIRING_KEYS = { start: bytes('e/'), end: bytes('e0') };
 
 const TTLS_MS = [1, 40, 300, 1_000, 3_000] as const;
 const MAX_CHANGES = 3;
-/** Some changes race with the expiry: they are sent within this many milliseconds before or after the deadline. */
+/**
+ * Some changes race with the expiry: they are sent within this many milliseconds before or after the
+ * deadline.
+ */
 const LAST_MOMENT_MS = 60;
 /** To detect an early expiry, the client reads a key up to this many milliseconds before its deadline. */
 const CLOSE_MS = 8;
@@ -51,7 +54,9 @@ export class ExpiringKeyWriter {
   readonly #runtime: ClientRuntime;
   readonly #recorder: CallRecorder;
   readonly #loop: ClientLoop;
-  /** A write without a response may still take effect later, so the client then continues with another key. */
+  /**
+   * A write without a response may still take effect later, so the client then continues with another key.
+   */
   #generation = 0;
   #values = 0;
 
@@ -117,8 +122,8 @@ export class ExpiringKeyWriter {
   }
 
   /**
-   * Changes the key, and returns what is promised from then on. If the client is done with the key, returns whether it
-   * is gone.
+   * Changes the key, and returns what is promised from then on. If the client is done with the key, returns
+   * whether it is gone.
    */
   async #change(promised: Promised): Promise<Promised | boolean> {
     const { draws } = this.#parts;
@@ -182,7 +187,9 @@ export class ExpiringKeyWriter {
     return true;
   }
 
-  /** The remaining time is at most the whole time, and at least what is left of it by the simulator's clock. */
+  /**
+   * The remaining time is at most the whole time, and at least what is left of it by the simulator's clock.
+   */
   #checkRemainingTime({ remainingMs = -1 }: KvRecord, { sentAt, ttlMs }: Promised): void {
     const nowMs = this.#runtime.now();
     const leastMs = Math.max(0, sentAt + ttlMs - nowMs - this.#parts.world.aheadMs(sentAt, nowMs) - 1);

@@ -1,7 +1,8 @@
 /**
- * Many clients on one machine that overload the cluster. During a flood fault they all send requests at once, more than
- * the nodes admit (server/loop/clients/admission.ts); at other times they send nothing. Each client increments and reads its
- * own counter. This reveals any request that was applied although it was rejected, or that was applied twice.
+ * Many clients on one machine that overload the cluster. During a flood fault they all send requests at once,
+ * more than the nodes admit (server/loop/clients/admission.ts); at other times they send nothing. Each client
+ * increments and reads its own counter. This reveals any request that was applied although it was rejected,
+ * or that was applied twice.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -31,7 +32,10 @@ export class FloodClients {
   readonly #draws: RandomStream;
   readonly #recording: HistorySink;
   #everyMs: number | null = null;
-  /** A generation counter that increases whenever the interval changes. A timer of an older generation stops itself. */
+  /**
+   * A generation counter that increases whenever the interval changes. A timer of an older generation stops
+   * itself.
+   */
   #floods = 0;
 
   constructor({ name, driver, draws, recording }: FloodClientsParts) {

@@ -1,7 +1,8 @@
 /**
- * A client that holds one lease after another and checks that no lease expires early. A lease must last for its TTL
- * from the moment when its last successful renewal was sent. The check uses the simulator's exact time. At random, the
- * client renews early or at the last moment, detaches keys, revokes the lease, or lets the lease expire.
+ * A client that holds one lease after another and checks that no lease expires early. A lease must last for
+ * its TTL from the moment when its last successful renewal was sent. The check uses the simulator's exact
+ * time. At random, the client renews early or at the last moment, detaches keys, revokes the lease, or lets
+ * the lease expire.
  *
  *   grant ─► put keys with the lease ─► renew, renew, … ─► stop ─► the keys are deleted together and not too early
  *
@@ -26,11 +27,13 @@ import {
 const TTLS_MS = [150, 600, 2_000] as const;
 const MAX_RENEWALS = 6;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
-/** Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it. */
+/**
+ * Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it.
+ */
 const LAST_MOMENT_MS = 60;
 /**
- * To detect early expiry, the client sometimes reads a lease's keys up to this many milliseconds before the lease
- * should expire.
+ * To detect early expiry, the client sometimes reads a lease's keys up to this many milliseconds before the
+ * lease should expire.
  */
 const CLOSE_MS = 8;
 
@@ -39,8 +42,8 @@ export interface LeaseHolderContext {
   /** The longest pause between two reads that poll whether a lease's keys still exist. */
   readonly maxPollMs: number;
   /**
-   * Returns the most that a leader's clock may have gained on the simulator's clock between `fromMs` and `toMs`, in
-   * milliseconds. A clock gains by running fast or by jumping ahead.
+   * Returns the most that a leader's clock may have gained on the simulator's clock between `fromMs` and
+   * `toMs`, in milliseconds. A clock gains by running fast or by jumping ahead.
    */
   aheadMs(this: void, fromMs: number, toMs: number): number;
 }
@@ -70,8 +73,8 @@ export class LeaseHolder {
   readonly #draws: RandomStream;
   readonly #loop: ClientLoop;
   /**
-   * A generation number that is part of this client's key names. When a write gets no response, it may still take
-   * effect later, so the client increments this number and continues with fresh keys.
+   * A generation number that is part of this client's key names. When a write gets no response, it may still
+   * take effect later, so the client increments this number and continues with fresh keys.
    */
   #generation = 0;
   #values = 0;
@@ -145,7 +148,8 @@ export class LeaseHolder {
   }
 
   /**
-   * Renews the lease. Returns false if the cluster reports that the lease no longer exists, and true in other cases.
+   * Renews the lease. Returns false if the cluster reports that the lease no longer exists, and true in other
+   * cases.
    */
   async #renew(held: HeldLease): Promise<boolean> {
     const sentAt = this.#runtime.now();
@@ -160,7 +164,10 @@ export class LeaseHolder {
     return true;
   }
 
-  /** Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no response. */
+  /**
+   * Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no
+   * response.
+   */
   async #overwriteLeasedKey(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     return await this.#writeLeasedKeys(held, {
@@ -170,7 +177,10 @@ export class LeaseHolder {
     });
   }
 
-  /** Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no response. */
+  /**
+   * Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no
+   * response.
+   */
   async #detachOrDeleteKey(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     const target = { start: key, end: null };
@@ -182,19 +192,23 @@ export class LeaseHolder {
     return true;
   }
 
-  /** Revokes the lease and reads its keys. Always returns false, because the client is finished with this lease. */
+  /**
+   * Revokes the lease and reads its keys. Always returns false, because the client is finished with this
+   * lease.
+   */
   async #revoke({ id }: HeldLease): Promise<boolean> {
     const operation = encodeOperation({ type: 'leaseRevoke', id });
     const response = await this.#runtime.sendUnrecorded({ kind: 'write', operation });
     if (response?.type !== 'writeResponse') return false;
-    // This read is recorded in the history, so the linearizability checkers verify that the keys were deleted.
+    // This read is recorded in the history, so the linearizability checkers verify that the keys were
+    // deleted.
     await this.#readKeyLeases();
     return false;
   }
 
   /**
-   * Returns whether the lease's keys exist; null if the read got no response. Throws if the keys were deleted too
-   * early, or if only some of them were deleted.
+   * Returns whether the lease's keys exist; null if the read got no response. Throws if the keys were deleted
+   * too early, or if only some of them were deleted.
    */
   async #keysExist(held: HeldLease): Promise<boolean | null> {
     const found = await this.#readKeyLeases();
@@ -212,7 +226,9 @@ export class LeaseHolder {
     );
   }
 
-  /** Reads this client's keys and returns the lease id of each key that exists; null if there was no response. */
+  /**
+   * Reads this client's keys and returns the lease id of each key that exists; null if there was no response.
+   */
   async #readKeyLeases(): Promise<readonly bigint[] | null> {
     const query = { type: 'get', keys: KEYS.map((end) => this.#keyWithSuffix(end)) } as const;
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
@@ -233,8 +249,8 @@ export class LeaseHolder {
   }
 
   /**
-   * Sends a write to the lease's keys. Returns false if the write got no response, or failed because the lease has
-   * expired.
+   * Sends a write to the lease's keys. Returns false if the write got no response, or failed because the
+   * lease has expired.
    */
   async #writeLeasedKeys(held: HeldLease, operation: Operation): Promise<boolean> {
     const response = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);

@@ -1,7 +1,7 @@
 /**
- * A client with two leases. One holds a key for the whole run, through the SDK's `keepRegistered`. Unlike a lock, a
- * registration goes on renewing when the client's own clock says that the lease may have expired. The other lease is
- * abandoned as soon as it is granted.
+ * A client with two leases. One holds a key for the whole run, through the SDK's `keepRegistered`. Unlike a
+ * lock, a registration goes on renewing when the client's own clock says that the lease may have expired. The
+ * other lease is abandoned as soon as it is granted.
  */
 import { Db } from '../../client/db.ts';
 import type { EngineDriver } from '../../client/requests/driver.ts';
@@ -57,8 +57,9 @@ export class LeaseProber {
   }
 
   /**
-   * Adds the registration's puts to the history, because the checkers reject a write that no client has requested. The
-   * SDK sends these puts by itself, so they are taken from the committed log, and recorded without a response.
+   * Adds the registration's puts to the history, because the checkers reject a write that no client has
+   * requested. The SDK sends these puts by itself, so they are taken from the committed log, and recorded
+   * without a response.
    */
   recordPuts(log: readonly Entry[]): void {
     const requests = log.flatMap((entry) =>

@@ -1,14 +1,15 @@
 /**
- * A client that increments a counter under a lock, with a read followed by a put. Sometimes it pauses between the two
- * until its lease has expired, and then writes with its stale fencing token. To wait for the lock, the client creates a
- * sequential key: a key in the lock's wait queue, attached to the client's lease. The oldest sequential key holds the
- * lock.
+ * A client that increments a counter under a lock, with a read followed by a put. Sometimes it pauses between
+ * the two until its lease has expired, and then writes with its stale fencing token. To wait for the lock,
+ * the client creates a sequential key: a key in the lock's wait queue, attached to the client's lease. The
+ * oldest sequential key holds the lock.
  *
  *   lease ─► key ─► oldest key? ─► read ─► (pause) ─► write with the token ─► … ─► release, or stop renewing
  *                            ▲  no │                          └─► FENCED: start again with a new lease
  *                            └─────┘
  *
- * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every response.
+ * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every
+ * response.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type {
@@ -65,7 +66,9 @@ export interface LockHolderContext {
   readonly checker: LockChecker;
 }
 
-/** The sequential key that represents a client in the lock's wait queue. It is deleted when its lease expires. */
+/**
+ * The sequential key that represents a client in the lock's wait queue. It is deleted when its lease expires.
+ */
 interface WaitQueueEntry {
   readonly lease: bigint;
   readonly ttlMs: number;
@@ -137,8 +140,8 @@ export class LockHolder {
   }
 
   /**
-   * Polls until the client's sequential key (its key in the lock's wait queue) is the oldest, and so holds the lock.
-   * Returns false if the sequential key was deleted or the client is stopped.
+   * Polls until the client's sequential key (its key in the lock's wait queue) is the oldest, and so holds
+   * the lock. Returns false if the sequential key was deleted or the client is stopped.
    */
   async #waitForLock(entry: WaitQueueEntry): Promise<boolean> {
     const own = Buffer.from(toSequentialKey(WAIT_QUEUE, entry.token));
@@ -174,7 +177,10 @@ export class LockHolder {
     }
   }
 
-  /** Overwrites the value of the client's key in the wait queue, to test that the fencing token stays the same. */
+  /**
+   * Overwrites the value of the client's key in the wait queue, to test that the fencing token stays the
+   * same.
+   */
   async #rewriteWaitQueueKey({ token }: WaitQueueEntry): Promise<void> {
     const key = toSequentialKey(WAIT_QUEUE, token);
     await this.#write({
@@ -185,8 +191,9 @@ export class LockHolder {
   }
 
   /**
-   * Reads the counter, and writes the incremented value with the fencing token. Returns false if the client must stop
-   * using the lock: the lock was lost, or the write got no response and may still take effect later.
+   * Reads the counter, and writes the incremented value with the fencing token. Returns false if the client
+   * must stop using the lock: the lock was lost, or the write got no response and may still take effect
+   * later.
    */
   async #incrementUnderLock({ token, ttlMs }: WaitQueueEntry): Promise<boolean> {
     const { checker } = this.#world;
@@ -225,7 +232,10 @@ export class LockHolder {
     return { type: 'txn', when: [], do: [counted, inner], otherwise: [] };
   }
 
-  /** Asks the cluster whether the fencing token is current, as an external resource would, and checks the response. */
+  /**
+   * Asks the cluster whether the fencing token is current, as an external resource would, and checks the
+   * response.
+   */
   async #verifyToken(token: Revision): Promise<void> {
     const { known } = this.#world.checker;
     const query = { type: 'fenceVerify', waitQueue: WAIT_QUEUE, token } as const;
@@ -253,7 +263,10 @@ export class LockHolder {
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
   }
 
-  /** Sends a recorded write and returns its response; null if the write was not applied or its outcome is unknown. */
+  /**
+   * Sends a recorded write and returns its response; null if the write was not applied or its outcome is
+   * unknown.
+   */
   async #write(operation: Operation): Promise<OperationResponse | null> {
     const response = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);
     return response?.type === 'writeResponse' ? response.response : null;

@@ -1,4 +1,7 @@
-/** A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import, queue, transact). */
+/**
+ * A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import,
+ * queue, transact).
+ */
 import { ROOT } from '../../kv/access/rules.ts';
 import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';

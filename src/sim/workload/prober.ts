@@ -1,4 +1,7 @@
-/** A client that checks that the nodes it may connect to, usually only one, serve a write and then a linearizable read. */
+/**
+ * A client that checks that the nodes it may connect to, usually only one, serve a write and then a
+ * linearizable read.
+ */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -38,7 +41,10 @@ export class Prober {
     this.#recording = recording;
   }
 
-  /** Starts a probe unless one is running. `served` is called if the write and the read are both answered in time. */
+  /**
+   * Starts a probe unless one is running. `served` is called if the write and the read are both answered in
+   * time.
+   */
   probe(timeoutMs: number, served: () => void): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -61,9 +67,9 @@ export class Prober {
   }
 
   /**
-   * Creates a new SDK instance for each probe. A reused connection might be half-open, which the SDK needs up to 5 s to
-   * notice, and the probe would wrongly blame that delay on the node. Sessions are disabled, so that probes do not
-   * depend on each other.
+   * Creates a new SDK instance for each probe. A reused connection might be half-open, which the SDK needs up
+   * to 5 s to notice, and the probe would wrongly blame that delay on the node. Sessions are disabled, so
+   * that probes do not depend on each other.
    */
   #connect(): EngineDriver {
     const reach = { seeds: this.#node.endpoints, discover: false, sessions: false, sessionTtlMs: 1_000 };

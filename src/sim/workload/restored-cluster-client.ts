@@ -1,6 +1,7 @@
 /**
- * The client of a restored cluster. It tries the fencing tokens of the backup, watches the backup's leases and keys
- * end, and keeps writing and granting leases. invariants/histories/restored-clusters.ts checks the responses.
+ * The client of a restored cluster. It tries the fencing tokens of the backup, watches the backup's leases
+ * and keys end, and keeps writing and granting leases. invariants/histories/restored-clusters.ts checks the
+ * responses.
  */
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
 import type { EngineDriver } from '../../client/requests/driver.ts';

@@ -1,6 +1,6 @@
 /**
- * A client that opens sessions and abandons them, like a short-lived process. The sessions exist until they expire, and
- * meanwhile count against the cluster's limit of sessions.
+ * A client that opens sessions and abandons them, like a short-lived process. The sessions exist until they
+ * expire, and meanwhile count against the cluster's limit of sessions.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import { QuorateError } from '../../wire/errors.ts';

@@ -1,8 +1,8 @@
 /**
  * A client that tries to write keys that a lock protects, without holding the lock. It sends single writes,
- * transactions and range deletes, each with no fencing token, a stale token or a token for another lock. The cluster
- * must reject them all. The client also turns lock protection on and off for a separate key prefix and writes to that
- * prefix; the linearizability checkers verify the results of those writes.
+ * transactions and range deletes, each with no fencing token, a stale token or a token for another lock. The
+ * cluster must reject them all. The client also turns lock protection on and off for a separate key prefix
+ * and writes to that prefix; the linearizability checkers verify the results of those writes.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation-and-query-types.ts';
@@ -17,13 +17,15 @@ import { bytes, getQuery, singleKey } from './requests/keys.ts';
 import { COUNT_KEY, FENCED_RANGE, SUM_KEY, WAIT_QUEUE } from './requests/lock-keys.ts';
 
 const MAX_IDLE_MS = 1_500;
-/** The key prefix of a second lock. No client ever acquires this lock, so no fencing token is valid for it. */
+/**
+ * The key prefix of a second lock. No client ever acquires this lock, so no fencing token is valid for it.
+ */
 const OTHER_WAIT_QUEUE = waitQueuePrefix('lock', 'other');
 const OWN_PREFIX = bytes('h/');
 const OWN_KEY = bytes('h/a');
 /**
- * Two nested key prefixes for which this client turns lock protection on and off. If both protect a key, the lock of
- * the longer prefix applies.
+ * Two nested key prefixes for which this client turns lock protection on and off. If both protect a key, the
+ * lock of the longer prefix applies.
  */
 const OWN_FENCES = [
   { prefix: OWN_PREFIX, waitQueue: OTHER_WAIT_QUEUE },
@@ -89,7 +91,10 @@ export class UnfencedWriter {
     return response?.type === 'writeResponse' && response.response.type !== 'failure';
   }
 
-  /** Draws an invalid fencing token for a write: one older than `newest`, one for another lock, or none at all. */
+  /**
+   * Draws an invalid fencing token for a write: one older than `newest`, one for another lock, or none at
+   * all.
+   */
   #generateInvalidFence(newest: number): { readonly fence?: Fence } {
     const kind = this.#draws.below(3);
     if (kind === 0 && newest > 1) return { fence: { waitQueue: WAIT_QUEUE, token: newest - 1 } };
@@ -112,7 +117,10 @@ export class UnfencedWriter {
     }
   }
 
-  /** Wraps the write in a transaction, which is sometimes nested, to test that fencing also applies in transactions. */
+  /**
+   * Wraps the write in a transaction, which is sometimes nested, to test that fencing also applies in
+   * transactions.
+   */
   #wrapInTxn(write: WriteOperation): Operation {
     const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
     const step = this.#draws.chance(50) ? write : inner;

@@ -1,8 +1,8 @@
 /**
- * A client that watches a key range and records all notifications, which invariants/service/watches.ts checks after the
- * run. The client speaks the wire protocol directly instead of using the SDK. It can therefore switch nodes at random,
- * and delay the flow-control messages ("credit") that let a node send more. After each reconnect it resumes after the
- * last revision that it received completely.
+ * A client that watches a key range and records all notifications, which invariants/service/watches.ts checks
+ * after the run. The client speaks the wire protocol directly instead of using the SDK. It can therefore
+ * switch nodes at random, and delay the flow-control messages ("credit") that let a node send more. After
+ * each reconnect it resumes after the last revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -31,7 +31,10 @@ const PING_MS = 400;
 /** After this long without a message, the watcher reconnects to a randomly chosen node. */
 const MAX_SILENCE_MS = 2_000;
 const RETRY_MS = 100;
-/** The flow-control windows that a watcher picks from, in bytes: enough for one event, a few events, or all events. */
+/**
+ * The flow-control windows that a watcher picks from, in bytes: enough for one event, a few events, or all
+ * events.
+ */
 const CREDITS = [1, 300, 100_000] as const;
 const MAX_CREDIT_DELAY_MS = 1_500;
 const LATE_PERCENT = 10;
@@ -83,7 +86,9 @@ export class WatchClient implements WatchHistory {
     this.notifications.push({ type: 'from', revision: this.#next });
   }
 
-  /** The number of revisions that the watcher has received. A revision that was received twice counts twice. */
+  /**
+   * The number of revisions that the watcher has received. A revision that was received twice counts twice.
+   */
   get revisionCount(): number {
     return this.notifications.filter(({ type }) => type === 'batch').length;
   }
@@ -94,7 +99,9 @@ export class WatchClient implements WatchHistory {
     this.#schedulePing();
   }
 
-  /** Stops switching nodes at random and stops delaying flow-control credit, so that the watcher catches up. */
+  /**
+   * Stops switching nodes at random and stops delaying flow-control credit, so that the watcher catches up.
+   */
   stop(): void {
     this.#working = false;
   }

@@ -1,4 +1,7 @@
-/** The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a hint. */
+/**
+ * The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a
+ * hint.
+ */
 import type { Membership } from '../../raft/contract/membership.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { errorCodeOf } from '../../wire/thrown.ts';
@@ -10,8 +13,8 @@ import {
 } from '../../wire/versions.ts';
 
 /**
- * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a node with
- * peers fetches its data again automatically (data-loss.ts).
+ * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a
+ * node with peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
   'No other node has this data; do not delete or overwrite the directory. Use quorate snapshot restore --data to salvage it or restore a backup.';
@@ -85,8 +88,8 @@ export function wrongNodeError(path: string, owner: string, requested: string): 
 }
 
 /**
- * Returns the error for a failed write of a nonessential file, such as a new snapshot. If the disk is full, the code is
- * NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
+ * Returns the error for a failed write of a nonessential file, such as a new snapshot. If the disk is full,
+ * the code is NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
  */
 export function noncriticalWriteError(what: string, cause: Error): QuorateError {
   if (!isDiskFull(cause)) return ioError(what, cause);
@@ -94,8 +97,8 @@ export function noncriticalWriteError(what: string, cause: Error): QuorateError 
 }
 
 /**
- * Wraps a disk error as IO_FAILED. The node must stop after a failed write. If it continued, LevelDB could report later
- * writes as durable and still lose them (docs/internals/storage.md).
+ * Wraps a disk error as IO_FAILED. The node must stop after a failed write. If it continued, LevelDB could
+ * report later writes as durable and still lose them (docs/internals/storage.md).
  */
 export function ioError(what: string, cause: Error): QuorateError {
   if (QuorateError.is(cause)) return cause;

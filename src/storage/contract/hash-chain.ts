@@ -1,9 +1,11 @@
 /**
- * The hash chain of the log. The log is stored in blocks of entries. Each block records the index, term and hash (the
- * "chain point") at which the previous block ended, and that hash covers all earlier blocks. The chain detects two
- * LevelDB faults that checksums miss: a lost write, and an outdated value for a key (docs/internals/storage.md).
+ * The hash chain of the log. The log is stored in blocks of entries. Each block records the index, term and
+ * hash (the "chain point") at which the previous block ended, and that hash covers all earlier blocks. The
+ * chain detects two LevelDB faults that checksums miss: a lost write, and an outdated value for a key
+ * (docs/internals/storage.md).
  *
- * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core, Node 20:
+ * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core,
+ * Node 20:
  *
  *   bytes    sha256 of all   crc32 of all   sha256 of the header
  *     300          1.1 µs         0.2 µs          1.1 µs
@@ -21,7 +23,9 @@ import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 export const HASH_BYTES = 16;
 export const CHAIN_POINT_BYTES = 16 + HASH_BYTES;
 
-/** A point in the log's hash chain: the position of a block's last entry, and the hash of the log up to there. */
+/**
+ * A point in the log's hash chain: the position of a block's last entry, and the hash of the log up to there.
+ */
 export interface ChainPoint {
   readonly index: LogIndex;
   readonly term: Term;
@@ -29,8 +33,8 @@ export interface ChainPoint {
 }
 
 /**
- * Returns the start of the log's hash chain. The first hash is derived from `incarnation`, the random id of the data
- * directory, so that a log copied from another directory fails verification.
+ * Returns the start of the log's hash chain. The first hash is derived from `incarnation`, the random id of
+ * the data directory, so that a log copied from another directory fails verification.
  */
 export function chainStart(incarnation: string): ChainPoint {
   return { index: 0, term: 0, hash: truncatedSha256(Buffer.from(incarnation, 'utf8')) };
@@ -60,8 +64,8 @@ export function writeChainPoint(target: Uint8Array, at: number, point: ChainPoin
 }
 
 /**
- * Decodes a point of the log's hash chain. Returns null if its index or term is not a safe integer. The caller must
- * ensure that `source` is long enough.
+ * Decodes a point of the log's hash chain. Returns null if its index or term is not a safe integer. The
+ * caller must ensure that `source` is long enough.
  */
 export function readChainPoint(source: Uint8Array, at: number): ChainPoint | null {
   const view = new DataView(source.buffer, source.byteOffset, source.byteLength);

@@ -1,9 +1,12 @@
-/** Reading a file takes a turn of the event loop each to open, read and close it. So this many reads keep a disk busy. */
+/**
+ * Reading a file takes a turn of the event loop each to open, read and close it. So this many reads keep a
+ * disk busy.
+ */
 export const FILE_READ_AHEAD_COUNT = 3;
 
 /**
- * Yields `read(0)`, `read(1)` and so on, until a result is null. The next `count` reads run while the caller works on
- * the last result. No read outlasts the iteration.
+ * Yields `read(0)`, `read(1)` and so on, until a result is null. The next `count` reads run while the caller
+ * works on the last result. No read outlasts the iteration.
  */
 export async function* readAhead<T>(
   count: number,

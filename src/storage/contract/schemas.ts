@@ -1,6 +1,6 @@
 /**
- * Schemas of the values that several JSON files share. Check a file with `v.is`, which leaves it as it is: `v.parse`
- * would drop the fields that a schema does not name, and reorder the others.
+ * Schemas of the values that several JSON files share. Check a file with `v.is`, which leaves it as it is:
+ * `v.parse` would drop the fields that a schema does not name, and reorder the others.
  */
 import * as v from 'valibot';
 

@@ -1,6 +1,7 @@
 /**
- * A copy of the newest access rules that the node has applied (server/access/authentication/stored-access.ts). The file stays in place
- * when the data moves to `lost/`. Its body is a line of JSON with the version, and then one line for each page.
+ * A copy of the newest access rules that the node has applied
+ * (server/access/authentication/stored-access.ts). The file stays in place when the data moves to `lost/`.
+ * Its body is a line of JSON with the version, and then one line for each page.
  */
 import * as v from 'valibot';
 
@@ -27,7 +28,10 @@ export interface AccessRecord {
   readonly pages: readonly Uint8Array[];
 }
 
-/** Names the log of a directory. The name changes when the data is replaced, and when the node bootstraps a recovered cluster. */
+/**
+ * Names the log of a directory. The name changes when the data is replaced, and when the node bootstraps a
+ * recovered cluster.
+ */
 export function logIdOf({ genesis, incarnation }: IdentityRecord): string {
   return `${genesis?.clusterId ?? ''}/${incarnation}`;
 }

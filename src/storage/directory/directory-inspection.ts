@@ -1,5 +1,6 @@
 /**
- * Examines a data directory without changing it. A directory that is neither empty nor a data directory is rejected.
+ * Examines a data directory without changing it. A directory that is neither empty nor a data directory is
+ * rejected.
  *
  *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
  *   quorate.access      the newest access rules that the node has applied; stays when the data is replaced
@@ -28,9 +29,14 @@ export const REPLAY_DIRECTORY = 'quorate.replay';
 export const LOST_DIRECTORY = 'lost';
 /** Collects the files that are given up. It gets the name of a lost directory when it has all of them. */
 export const UNFINISHED_LOST_DIRECTORY = 'lost.partial';
-/** The name of a lost directory while it is deleted, so that a crash leaves no part that looks like corrupt data. */
+/**
+ * The name of a lost directory while it is deleted, so that a crash leaves no part that looks like corrupt
+ * data.
+ */
 export const DELETED_DIRECTORY = 'quorate.deleted';
-/** Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts). */
+/**
+ * Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts).
+ */
 export const PENDING_RESTORE_DIRECTORY = 'restore.pending';
 
 /** Returns the lost directories among `names`, the oldest first. */
@@ -40,7 +46,10 @@ export function filterLostDirectories(names: readonly string[]): readonly string
     .toSorted((a, b) => numberOf(a) - numberOf(b));
 }
 
-/** Returns the name for a further lost directory. Existing directories keep their names, which an operator may have noted. */
+/**
+ * Returns the name for a further lost directory. Existing directories keep their names, which an operator may
+ * have noted.
+ */
 export function nextLostDirectory(names: readonly string[]): string {
   const newest = filterLostDirectories(names).at(-1);
   return newest === undefined ? LOST_DIRECTORY : `${LOST_DIRECTORY}.${numberOf(newest) + 1}`;
@@ -63,16 +72,21 @@ const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
 
 export type DirectoryKind =
   | 'absent'
-  /** The directory is empty or only partly created. The node has never voted or acknowledged anything with it. */
+  /**
+   * The directory is empty or only partly created. The node has never voted or acknowledged anything with it.
+   */
   | 'fresh'
   /** Only a part of the unusable data has been moved aside. */
   | 'unfinished quarantine'
-  /** Unusable data was moved to the subdirectory `lost/`, and the replacement directory is not complete yet. */
+  /**
+   * Unusable data was moved to the subdirectory `lost/`, and the replacement directory is not complete yet.
+   */
   | 'unfinished renewal'
   | 'ours';
 
 /**
- * Classifies a directory by its file `names`, as `DirectoryHandle.list` returns them. Throws if the directory cannot be used.
+ * Classifies a directory by its file `names`, as `DirectoryHandle.list` returns them. Throws if the directory
+ * cannot be used.
  */
 export function classifyDataDirectory(dir: string, names: readonly string[] | null): DirectoryKind {
   if (names === null) return 'absent';
@@ -101,7 +115,10 @@ export function assertNoPendingRestore(dir: string, names: readonly string[]): v
   throw new QuorateError('DATA_DIR_UNUSABLE', `${dir} has an unfinished restore`, { details });
 }
 
-/** Returns one of `names` that an interrupted first start cannot leave behind, and so proves an earlier cluster. */
+/**
+ * Returns one of `names` that an interrupted first start cannot leave behind, and so proves an earlier
+ * cluster.
+ */
 export function findClusterEvidence(names: readonly string[]): string | undefined {
   const evidence = [
     ...[ACCESS_FILE, PEER_WRITE_COUNTS_FILE].flatMap((name) => [name, temporaryName(name)]),
@@ -120,8 +137,8 @@ export function hasSnapshots(names: readonly string[] | null): boolean {
 }
 
 /**
- * Checks that a directory without an identity file can safely be initialized. Throws if its log was ever written to,
- * because the node may then have voted or acknowledged entries.
+ * Checks that a directory without an identity file can safely be initialized. Throws if its log was ever
+ * written to, because the node may then have voted or acknowledged entries.
  */
 export async function assertLogNeverWritten(directory: DirectoryHandle): Promise<void> {
   const log = await directory.inspectLog();
@@ -156,7 +173,10 @@ const IO_ERROR_CODES: ReadonlySet<string | undefined> = new Set([
   'ENFILE',
 ]);
 
-/** Wraps a disk error or a lack of file descriptors as IO_FAILED that names `dir`. Returns other errors unchanged. */
+/**
+ * Wraps a disk error or a lack of file descriptors as IO_FAILED that names `dir`. Returns other errors
+ * unchanged.
+ */
 export function wrapIfDiskFailure(dir: string, error: unknown): unknown {
   if (!isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
   return ioError(`${dir} could not be read or written`, error);
@@ -173,8 +193,8 @@ function notDataDirectoryError(dir: string, name: string): QuorateError {
 }
 
 /**
- * Returns the name of the temporary file that `FileEngine.replace` writes and then renames to `name`. A crash may leave
- * the temporary file behind; it is never read.
+ * Returns the name of the temporary file that `FileEngine.replace` writes and then renames to `name`. A crash
+ * may leave the temporary file behind; it is never read.
  */
 export function temporaryName(name: string): string {
   return `${name}.new`;

@@ -1,4 +1,7 @@
-/** Finds files of another format before anything is changed. LevelDB rewrites its files as soon as it is opened. */
+/**
+ * Finds files of another format before anything is changed. LevelDB rewrites its files as soon as it is
+ * opened.
+ */
 
 import { errorCodeOf } from '../../wire/thrown.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
@@ -12,8 +15,8 @@ import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
 
 /**
- * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is enough, so that a
- * node does not repair the corrupt directory of another version.
+ * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is
+ * enough, so that a node does not repair the corrupt directory of another version.
  */
 export async function assertKnownFormats(
   { files, path }: DirectoryHandle,

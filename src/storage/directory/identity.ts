@@ -1,7 +1,8 @@
 /**
- * The identity file records which node and cluster a data directory belongs to. It is JSON with a checksum, so that an
- * operator can read it. Its format version applies to the whole directory, and is checked before anything is written.
- * The file is written when the directory is created, when the node joins a cluster, and when the members change.
+ * The identity file records which node and cluster a data directory belongs to. It is JSON with a checksum,
+ * so that an operator can read it. Its format version applies to the whole directory, and is checked before
+ * anything is written. The file is written when the directory is created, when the node joins a cluster, and
+ * when the members change.
  */
 import * as v from 'valibot';
 
@@ -19,29 +20,42 @@ const INCARNATION_BYTES = 16;
 
 export interface IdentityRecord {
   readonly nodeId: string;
-  /** The random id of this directory, as 32 hex digits. A node with a new directory counts as a new member. */
+  /**
+   * The random id of this directory, as 32 hex digits. A node with a new directory counts as a new member.
+   */
   readonly incarnation: string;
-  /** The record with which the cluster was bootstrapped: its id and initial voters. Null until the node has joined. */
+  /**
+   * The record with which the cluster was bootstrapped: its id and initial voters. Null until the node has
+   * joined.
+   */
   readonly genesis: Genesis | null;
-  /** The log index of the committed membership with which this node joined the cluster; 0 for an initial member. */
+  /**
+   * The log index of the committed membership with which this node joined the cluster; 0 for an initial
+   * member.
+   */
   readonly memberSince: LogIndex;
   /**
-   * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the node has
-   * rejoined its cluster.
+   * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the
+   * node has rejoined its cluster.
    */
   readonly replaces: ReplacedDirectory | null;
   /**
-   * Normally null. If this node's state was found to differ from the majority's state, this field holds the reason, and
-   * the directory's snapshots must not be used.
+   * Normally null. If this node's state was found to differ from the majority's state, this field holds the
+   * reason, and the directory's snapshots must not be used.
    */
   readonly distrusted: string | null;
-  /** Normally null. Set when this node has found that it has another history than its cluster. It then never serves. */
+  /**
+   * Normally null. Set when this node has found that it has another history than its cluster. It then never
+   * serves.
+   */
   readonly forked: ForkPoint | null;
   /** Normally null. Set by a recovery: the node never runs its log again. */
   readonly retired: Retirement | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
-  /** The client address that each other member had when it was last connected. `quorate recover` asks there. */
+  /**
+   * The client address that each other member had when it was last connected. `quorate recover` asks there.
+   */
   readonly lastClients: readonly NamedAddress[];
 }
 
@@ -64,7 +78,9 @@ export type Retirement =
       readonly log: LogTail | null;
     };
 
-/** What a survivor remembers, so that an interrupted recovery can go on. Times are in milliseconds since 1970. */
+/**
+ * What a survivor remembers, so that an interrupted recovery can go on. Times are in milliseconds since 1970.
+ */
 export interface SurvivorRecord {
   readonly kind: 'survivor';
   /** The client addresses of all survivors. */
@@ -88,9 +104,14 @@ export interface ReplacedDirectory {
   /** The old directory's random id; null if its identity file was unreadable too. */
   readonly incarnation: string | null;
   readonly clusterId: string | null;
-  /** The members and addresses recorded in the old directory. The node asks these members to let it rejoin. */
+  /**
+   * The members and addresses recorded in the old directory. The node asks these members to let it rejoin.
+   */
   readonly roster: readonly MemberRecord[];
-  /** The cluster that has replaced that of the old directory, and which the node asks instead; absent if none has. */
+  /**
+   * The cluster that has replaced that of the old directory, and which the node asks instead; absent if none
+   * has.
+   */
   readonly recoveredCluster?: Genesis;
 }
 
@@ -208,7 +229,10 @@ export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord
   return identity;
 }
 
-/** Copies the cluster's bootstrapping record with its fields in a fixed order, so that records can be compared as JSON. */
+/**
+ * Copies the cluster's bootstrapping record with its fields in a fixed order, so that records can be compared
+ * as JSON.
+ */
 export function normalizeGenesis({
   clusterId,
   clusterName,

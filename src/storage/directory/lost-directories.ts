@@ -1,7 +1,8 @@
 /**
- * Decides whether a node may delete a data directory that it has given up (`lost/`, `lost.2/`, …). It needs proof that
- * its cluster has every acknowledged write of that directory. The proof follows from the directory's identity file and the
- * node's own, so it is found anew after every crash and every further recovery:
+ * Decides whether a node may delete a data directory that it has given up (`lost/`, `lost.2/`, …). It needs
+ * proof that its cluster has every acknowledged write of that directory. The proof follows from the
+ * directory's identity file and the node's own, so it is found anew after every crash and every further
+ * recovery:
  *
  *   the directory belongs to                       it is deleted
  *   no cluster                                  when the node is a member
@@ -52,13 +53,17 @@ export function classifyLostDirectory({ former }: LostDirectory, own: IdentityRe
   const log = retired?.kind === 'superseded' ? retired.log : null;
   if (taken === null || log === null) return CANNOT_TELL;
   const shared = lastSharedIndex(log, taken);
-  // Every log of a recovered cluster begins with its first snapshot, which ends one entry behind what was taken over.
+  // Every log of a recovered cluster begins with its first snapshot, which ends one entry behind what was
+  // taken over.
   const firstIndex = (genesis.recoveryOrigin?.lastIndex ?? -1) + 1;
   if (log.lastIndex <= (shared ?? firstIndex)) return { kind: 'taken over' };
   return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };
 }
 
-/** Returns what `recoveredCluster` has of the cluster `clusterId`; null if that is none of its original clusters. */
+/**
+ * Returns what `recoveredCluster` has of the cluster `clusterId`; null if that is none of its original
+ * clusters.
+ */
 export function inheritedLogFrom(
   clusterId: string,
   recoveredCluster: Genesis | undefined,
@@ -71,8 +76,9 @@ export function inheritedLogFrom(
 }
 
 /**
- * Returns the last index up to which two logs of one cluster are known to be equal (Log Matching, Raft §5.3); null if
- * they list no common leader. The term id must match too, because older copies of data can repeat a term.
+ * Returns the last index up to which two logs of one cluster are known to be equal (Log Matching, Raft §5.3);
+ * null if they list no common leader. The term id must match too, because older copies of data can repeat a
+ * term.
  */
 export function lastSharedIndex(one: LogTail, other: LogTail): LogIndex | null {
   const common = one.terms.findLast(
@@ -101,7 +107,8 @@ async function readFormerIdentity(
   { files, path }: DirectoryHandle,
   name: string,
 ): Promise<IdentityRecord | null> {
-  // A node that was started in the directory has moved the data one level down, and left the identity of an empty one.
+  // A node that was started in the directory has moved the data one level down, and left the identity of an
+  // empty one.
   if ((await files.read(`${name}/${LOST_DIRECTORY}/${IDENTITY_FILE}`)) !== null) return null;
   const record = await files.read(`${name}/${IDENTITY_FILE}`);
   return record === null ? null : decodeIdentity(record, path);

@@ -1,7 +1,8 @@
 /**
- * Stores how many durable writes each peer has reported, in a small checksummed file. If a peer later reports a lower
- * count, it is running on an older copy of its data directory (server/cluster/divergence/rollback-detector.ts). The file lets this
- * node detect that even after its own restart.
+ * Stores how many durable writes each peer has reported, in a small checksummed file. If a peer later reports
+ * a lower count, it is running on an older copy of its data directory
+ * (server/cluster/divergence/rollback-detector.ts). The file lets this node detect that even after its own
+ * restart.
  */
 import * as v from 'valibot';
 
@@ -20,8 +21,9 @@ export function encodePeerWriteCounts(counts: PeerWriteCounts): Uint8Array {
 }
 
 /**
- * Decodes the number of durable writes that each peer has reported. Returns an empty object if the file is corrupt or
- * has another format version. This node can start without the numbers, because they only detect faults of peers.
+ * Decodes the number of durable writes that each peer has reported. Returns an empty object if the file is
+ * corrupt or has another format version. This node can start without the numbers, because they only detect
+ * faults of peers.
  */
 export function decodePeerWriteCounts(record: Uint8Array): PeerWriteCounts {
   if (verifyChecksumHeader(record, PEER_WRITE_COUNTS_VERSION).kind !== 'valid') return {};

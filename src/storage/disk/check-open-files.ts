@@ -1,6 +1,7 @@
 /**
- * Checks that the files of an open data directory could be opened again. A running node does not notice most of these
- * faults, because it keeps its descriptors. Nothing here may open LevelDB's file LOCK: closing it would release the lock.
+ * Checks that the files of an open data directory could be opened again. A running node does not notice most
+ * of these faults, because it keeps its descriptors. Nothing here may open LevelDB's file LOCK: closing it
+ * would release the lock.
  */
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';

@@ -1,6 +1,7 @@
 /**
- * Repeats a file operation while the process or the system has no free file descriptor. Such a lack usually passes: the
- * node closes connections of clients within a second (server/maintenance/space/descriptor-monitor.ts).
+ * Repeats a file operation while the process or the system has no free file descriptor. Such a lack usually
+ * passes: the node closes connections of clients within a second
+ * (server/maintenance/space/descriptor-monitor.ts).
  */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
@@ -10,7 +11,10 @@ const RETRY_MS = 100;
 /** 10 s in all. The operation then fails with its own error. */
 const MAX_RETRIES = 100;
 
-/** Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many open. */
+/**
+ * Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many
+ * open.
+ */
 export function isOutOfDescriptors(error: unknown): boolean {
   const code = errorCodeOf(error);
   return code === 'EMFILE' || code === 'ENFILE';

@@ -15,8 +15,8 @@ const PRIVATE_DIRECTORY_MODE = 0o700;
 interface OpenFile {
   readonly descriptor: number;
   /**
-   * Number of writes in flight. The file is closed only when this is 0. Otherwise the descriptor could be reused, and a
-   * pending write could go to another file.
+   * Number of writes in flight. The file is closed only when this is 0. Otherwise the descriptor could be
+   * reused, and a pending write could go to another file.
    */
   writes: number;
   isClosing: boolean;
@@ -63,7 +63,10 @@ export class NodeFileEngine implements FileEngine {
     await syncDirectory(path.dirname(this.#pathOf(name)));
   }
 
-  /** Overwrites part of a file durably. The file is opened with O_DSYNC, so write and sync take one thread pool job. */
+  /**
+   * Overwrites part of a file durably. The file is opened with O_DSYNC, so write and sync take one thread
+   * pool job.
+   */
   overwrite(name: string, offset: number, content: Uint8Array, done: (error: Error | null) => void): void {
     this.#getOrOpen(name, (error, file) => {
       if (file === null) {
@@ -140,7 +143,9 @@ const openForOverwrite = callbackify((file: string) =>
   retryIfOutOfDescriptors(() => promisify(open)(file, constants.O_WRONLY | constants.O_DSYNC)),
 );
 
-/** Writes all of `content`, retrying after partial writes. If the disk is full, the retry reports the error. */
+/**
+ * Writes all of `content`, retrying after partial writes. If the disk is full, the retry reports the error.
+ */
 function writeAll(
   descriptor: number,
   offset: number,

@@ -22,19 +22,22 @@ type Database = Level<Uint8Array, Uint8Array>;
 type KeyRange = IteratorOptions<Uint8Array, Uint8Array>;
 
 /**
- * The read-ahead buffer size of a LevelDB iterator, in bytes. With the default of 16 KiB, the iterator would need a
- * separate read for each large record.
+ * The read-ahead buffer size of a LevelDB iterator, in bytes. With the default of 16 KiB, the iterator would
+ * need a separate read for each large record.
  */
 const SCAN_BYTES = 1024 * 1024;
 /** Greater than every key of the log. */
 const KEY_AFTER_ALL = new Uint8Array(16).fill(0xff);
 /**
- * The maximum number of records that one call of `page` returns. A byte limit alone is not enough, because the time to
- * read small records depends on their number.
+ * The maximum number of records that one call of `page` returns. A byte limit alone is not enough, because
+ * the time to read small records depends on their number.
  */
 const PAGE_RECORDS = 1_000;
 
-/** Opens and locks the LevelDB database in the existing directory `location`. Rejects with DATA_LOCKED if it is in use. */
+/**
+ * Opens and locks the LevelDB database in the existing directory `location`. Rejects with DATA_LOCKED if it
+ * is in use.
+ */
 export async function openLevelEngine(location: string, options: OpenEngineOptions): Promise<LevelEngine> {
   const database: Database = new Level(location, {
     keyEncoding: 'view',
@@ -54,9 +57,9 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
 }
 
 /**
- * Rejects with DATA_LOCKED if the database is open, even in this process, where a POSIX lock reports no conflict.
- * The two options contradict each other, so LevelDB takes the lock and then fails without opening the
- * database. Creates the lock file if it is missing.
+ * Rejects with DATA_LOCKED if the database is open, even in this process, where a POSIX lock reports no
+ * conflict. The two options contradict each other, so LevelDB takes the lock and then fails without opening
+ * the database. Creates the lock file if it is missing.
  */
 export async function assertNotOpen(location: string): Promise<void> {
   await new Level(location, { createIfMissing: false, errorIfExists: true })
@@ -70,11 +73,13 @@ export async function assertNotOpen(location: string): Promise<void> {
 export class LevelEngine implements KeyValueEngine {
   readonly #database: Database;
   readonly #location: string;
-  /** Writes a batch. Calls `done` outside the promise chain, so that an exception in `done` is not swallowed. */
+  /**
+   * Writes a batch. Calls `done` outside the promise chain, so that an exception in `done` is not swallowed.
+   */
   readonly #commit: (batch: EngineBatch, done: (error: Error | null) => void) => void;
   /**
-   * A descriptor of LevelDB's lock file, used to detect the file's removal. It must stay open as long as the database,
-   * because closing any descriptor of a file releases the process's POSIX locks on that file.
+   * A descriptor of LevelDB's lock file, used to detect the file's removal. It must stay open as long as the
+   * database, because closing any descriptor of a file releases the process's POSIX locks on that file.
    */
   readonly #lockFile: number;
   #closed = false;
@@ -111,8 +116,9 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Narrows a range to its first `limit` keys. An iterator skips a table that it cannot read, and reports the error only
-   * at the end of its range. One that stopped at a limit instead could return a gap, which looks like corruption.
+   * Narrows a range to its first `limit` keys. An iterator skips a table that it cannot read, and reports the
+   * error only at the end of its range. One that stopped at a limit instead could return a gap, which looks
+   * like corruption.
    */
   async #narrow(range: KeyRange, limit: number): Promise<KeyRange> {
     const keys = await this.#readWithRetry(() => this.#database.keys({ ...range, limit }).all());
@@ -139,9 +145,10 @@ export class LevelEngine implements KeyValueEngine {
       const records = await iterator.nextv(PAGE_RECORDS);
       // Seek only if the database has records: LevelDB aborts the process on a seek in an empty database.
       if (records.length > 0) {
-        // Seek past the last key, which makes the iterator free the records that it just read. Otherwise they stay in
-        // native memory until the iterator is garbage collected, even after it is closed. V8 is unaware of that memory
-        // and collects late, so reading the log at startup would keep the whole log in memory.
+        // Seek past the last key, which makes the iterator free the records that it just read. Otherwise they
+        // stay in native memory until the iterator is garbage collected, even after it is closed. V8 is
+        // unaware of that memory and collects late, so reading the log at startup would keep the whole log in
+        // memory.
         iterator.seek(KEY_AFTER_ALL);
         // Reaching the end also proves that no table was skipped (see `#narrow`).
         await iterator.nextv(1);
@@ -152,7 +159,10 @@ export class LevelEngine implements KeyValueEngine {
     }
   }
 
-  /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
+  /**
+   * Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node
+   * 20).
+   */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
     const range = await this.#narrow({ gte, lte }, limit);
     return (await this.#readWithRetry(() => this.#database.keys(range).all())).slice(0, limit);
@@ -170,8 +180,8 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Forces a LevelDB compaction of the range, to free the space of deleted records. LevelDB would rarely compact the
-   * range by itself, because the log's tables do not overlap (log-records.ts).
+   * Forces a LevelDB compaction of the range, to free the space of deleted records. LevelDB would rarely
+   * compact the range by itself, because the log's tables do not overlap (log-records.ts).
    */
   reclaim(gte: Uint8Array, lte: Uint8Array): void {
     this.#database.compactRange(gte, lte).catch(() => {});
@@ -186,8 +196,8 @@ export class LevelEngine implements KeyValueEngine {
 
   /**
    * Returns an error if LevelDB's lock file was removed; otherwise null. Once the file is gone, a second
-   * process can open the database, and would not see this process's later writes. `write` therefore calls this method
-   * after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
+   * process can open the database, and would not see this process's later writes. `write` therefore calls
+   * this method after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
    */
   #checkLockFile(): Error | null {
     try {
@@ -204,8 +214,8 @@ function toEngineRecord([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
 }
 
 /**
- * Writes a synced batch as an array. The chained API would keep its native copy of a batch until the next garbage
- * collection: 45 MiB after 200 batches of 500 kB (Node 20).
+ * Writes a synced batch as an array. The chained API would keep its native copy of a batch until the next
+ * garbage collection: 45 MiB after 200 batches of 500 kB (Node 20).
  */
 function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promise<void> {
   const operations: BatchOperation<Database, Uint8Array, Uint8Array>[] = [];
@@ -218,8 +228,8 @@ function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promis
 const LOCK_FAILURE_PATTERN = /(?:Input\/output|I\/O) error$|No locks available$/u;
 
 /**
- * Converts a failure to open LevelDB into DATA_LOCKED or IO_FAILED. It is never CORRUPT: the caller has already verified
- * the files, and LevelDB reports them as missing if a directory listing fails.
+ * Converts a failure to open LevelDB into DATA_LOCKED or IO_FAILED. It is never CORRUPT: the caller has
+ * already verified the files, and LevelDB reports them as missing if a directory listing fails.
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
@@ -237,9 +247,9 @@ function isLevelOutOfDescriptors(error: unknown): boolean {
 }
 
 /**
- * Returns true if LevelDB found no descriptor for its next log file. It has then written nothing, and accepts the batch
- * again. After the same failure in a compaction it rejects all writes until it is reopened, which only a start may do
- * (wal-replay.ts).
+ * Returns true if LevelDB found no descriptor for its next log file. It has then written nothing, and accepts
+ * the batch again. After the same failure in a compaction it rejects all writes until it is reopened, which
+ * only a start may do (wal-replay.ts).
  */
 function isLogFileOpenFailure(error: unknown): boolean {
   return isLevelOutOfDescriptors(error) && /\d\.log: /u.test(unwrapLevelError(error).cause.message);
@@ -248,7 +258,10 @@ function isLogFileOpenFailure(error: unknown): boolean {
 /** Matches LevelDB's error messages for a missing file and for a truncated file (util/env_posix.cc). */
 const BROKEN_FILE_PATTERN = /No such file|Invalid argument/u;
 
-/** Maps a read error to CORRUPT if data is corrupt or gone, and to IO_FAILED if it may be readable after a restart. */
+/**
+ * Maps a read error to CORRUPT if data is corrupt or gone, and to IO_FAILED if it may be readable after a
+ * restart.
+ */
 function readingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
   if (code === 'LEVEL_IO_ERROR' && !BROKEN_FILE_PATTERN.test(cause.message)) {

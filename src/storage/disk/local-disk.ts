@@ -1,4 +1,6 @@
-/** Implements data directories on the local file system, with the LevelDB database in the subdirectory `log`. */
+/**
+ * Implements data directories on the local file system, with the LevelDB database in the subdirectory `log`.
+ */
 import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -33,8 +35,8 @@ import { replayWal } from './wal-replay.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /**
- * Directories that others keep in the root of a volume: ext4, NetApp, Snapper, ZFS, and the Helm chart's restore.sh, which
- * has nowhere else to keep the old data. They are ignored when a data directory is listed.
+ * Directories that others keep in the root of a volume: ext4, NetApp, Snapper, ZFS, and the Helm chart's
+ * restore.sh, which has nowhere else to keep the old data. They are ignored when a data directory is listed.
  */
 const VOLUME_SYSTEM_DIRECTORIES: ReadonlySet<string> = new Set([
   'lost+found',
@@ -45,7 +47,10 @@ const VOLUME_SYSTEM_DIRECTORIES: ReadonlySet<string> = new Set([
 ]);
 
 class LocalDisk implements Disk {
-  /** The directories whose log is being opened. A POSIX lock does not exclude a second node in the same process. */
+  /**
+   * The directories whose log is being opened. A POSIX lock does not exclude a second node in the same
+   * process.
+   */
   readonly #opening = new Set<string>();
 
   at(dir: string): DirectoryHandle {
@@ -110,7 +115,8 @@ class LocalDirectory implements DirectoryHandle {
       await chmod(this.path, PRIVATE_DIRECTORY_MODE);
     } catch (error) {
       if (!isUnsupported(error)) throw error;
-      // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and directories private.
+      // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and directories
+      // private.
       return [
         `${this.path} is accessible to other users (mode ${mode.toString(8)}), and its permissions could not be changed; ` +
           'new files are created with owner-only permissions',
@@ -138,7 +144,10 @@ class LocalDirectory implements DirectoryHandle {
     }
   }
 
-  /** Makes an existing database safe for LevelDB to open: its files are intact, and its write-ahead log is empty. */
+  /**
+   * Makes an existing database safe for LevelDB to open: its files are intact, and its write-ahead log is
+   * empty.
+   */
   async #verifyAndReplayLog(options: OpenEngineOptions): Promise<void> {
     // Check for LevelDB's CURRENT file first, because a failed open would leave an empty directory behind.
     if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null) {
@@ -174,13 +183,14 @@ class LocalDirectory implements DirectoryHandle {
     const names = ((await listDirectory(this.path)) ?? []).filter(movesWithData);
     const before = (await listDirectory(this.#lostDirectory)) ?? [];
     if (names.length === 0 && (await listDirectory(this.#lostDirectory)) === null) return;
-    // An operator may have copied files back after an interrupted move. A rename would overwrite the originals.
+    // An operator may have copied files back after an interrupted move. A rename would overwrite the
+    // originals.
     if (names.some((name) => before.includes(name))) await this.#finishLostDirectory();
     await ensureDirectoryDurably(this.#lostDirectory);
     for (const name of names.toSorted((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE))) {
       await rename(path.join(this.path, name), path.join(this.#lostDirectory, name));
-      // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
-      // next start sees that the identity file is gone, and moves the remaining files.
+      // Sync right after moving the identity file, before any other file is moved. If the process then
+      // crashes, the next start sees that the identity file is gone, and moves the remaining files.
       if (name === IDENTITY_FILE) await this.#syncDataAndLostDirectories();
     }
     await this.#finishLostDirectory();
@@ -215,13 +225,19 @@ class LocalDirectory implements DirectoryHandle {
   }
 }
 
-/** Whether this file or directory moves to `lost/`. The access rules stay, and so do files that an operator has added. */
+/**
+ * Whether this file or directory moves to `lost/`. The access rules stay, and so do files that an operator
+ * has added.
+ */
 function movesWithData(name: string): boolean {
   if (name === ACCESS_FILE) return false;
   return name.startsWith('quorate.') || name === LOG_DIRECTORY || name === SNAPSHOT_DIRECTORY;
 }
 
-/** Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below /proc. */
+/**
+ * Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below
+ * /proc.
+ */
 async function ensureDirectoryDurably(dir: string): Promise<void> {
   try {
     await mkdir(dir, PRIVATE_DIRECTORY_MODE);
@@ -237,14 +253,14 @@ async function ensureDirectoryDurably(dir: string): Promise<void> {
     });
   }
   await syncDirectory(path.dirname(dir)).catch(() => {
-    // Ignore a failure to sync the parent directory, which this user may be unable to open. The file system will
-    // eventually persist the new directory anyway.
+    // Ignore a failure to sync the parent directory, which this user may be unable to open. The file system
+    // will eventually persist the new directory anyway.
   });
 }
 
 /**
- * Lists the files of a data directory, including `snapshots/…`. Unlike `DirectoryHandle.list`, this needs no write
- * permission.
+ * Lists the files of a data directory, including `snapshots/…`. Unlike `DirectoryHandle.list`, this needs no
+ * write permission.
  */
 export async function listDataDirectory(dir: string): Promise<readonly string[] | null> {
   const names = await listDirectory(dir);
@@ -265,7 +281,10 @@ export async function listDirectory(dir: string): Promise<readonly string[] | nu
   }
 }
 
-/** Whether a LevelDB directory has any records: a table file (.ldb, formerly .sst) or a log file that is not empty. */
+/**
+ * Whether a LevelDB directory has any records: a table file (.ldb, formerly .sst) or a log file that is not
+ * empty.
+ */
 async function hasRecords(dir: string, names: readonly string[]): Promise<boolean> {
   if (names.some((name) => /\.(?:ldb|sst)$/u.test(name))) return true;
   const logs = names.filter((name) => name.endsWith('.log'));

@@ -1,7 +1,7 @@
 /**
- * Takes the lock of a data directory without writing to the directory. Opening its LevelDB database would lock the file
- * LOCK, but would also write other files. So this module opens an empty database in a temporary directory instead, where
- * LOCK is a symlink to the real lock file.
+ * Takes the lock of a data directory without writing to the directory. Opening its LevelDB database would
+ * lock the file LOCK, but would also write other files. So this module opens an empty database in a temporary
+ * directory instead, where LOCK is a symlink to the real lock file.
  */
 import { constants } from 'node:fs';
 import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
@@ -21,9 +21,9 @@ const NOT_IN_USE_CODES: ReadonlySet<string | undefined> = new Set(['ENOENT', 'EN
 const PERMISSION_CODES: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM']);
 
 /**
- * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node uses the
- * directory. `log` is the directory of its LevelDB database. `scratch` is a directory for temporary files, and defaults to
- * the system's temporary directory.
+ * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node
+ * uses the directory. `log` is the directory of its LevelDB database. `scratch` is a directory for temporary
+ * files, and defaults to the system's temporary directory.
  */
 export async function acquireDirectoryLock(log: string, scratch?: string): Promise<() => Promise<void>> {
   const lock = path.join(log, LOCK_FILE);
@@ -49,8 +49,8 @@ export async function acquireDirectoryLock(log: string, scratch?: string): Promi
 }
 
 /**
- * Returns the error for a user who has no write access to the lock file. Without taking the lock, this process cannot
- * tell whether a node is using the data directory.
+ * Returns the error for a user who has no write access to the lock file. Without taking the lock, this
+ * process cannot tell whether a node is using the data directory.
  */
 function lockPermissionError(dir: string, error: unknown): QuorateError {
   const hint = 'Run the command as the directory owner, or on a copy of the directory.';
@@ -63,8 +63,8 @@ function lockPermissionError(dir: string, error: unknown): QuorateError {
 }
 
 /**
- * Returns the error for an unusable temporary directory. The message names that directory, so that the operator does not
- * suspect the data directory.
+ * Returns the error for an unusable temporary directory. The message names that directory, so that the
+ * operator does not suspect the data directory.
  */
 function tempDirectoryError(dir: string, error: unknown): QuorateError {
   const why = messageOf(error);

@@ -1,4 +1,7 @@
-/** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting corruption in those files. */
+/**
+ * Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting corruption in
+ * those files.
+ */
 
 import { corruptError } from '../contract/errors.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
@@ -15,8 +18,8 @@ export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngin
 }
 
 /**
- * Reports corruption in the log's LevelDB files. If the corruption lost no data and the `onHarmlessCorruption` callback is given,
- * passes a warning to the callback. Otherwise throws CORRUPT.
+ * Reports corruption in the log's LevelDB files. If the corruption lost no data and the
+ * `onHarmlessCorruption` callback is given, passes a warning to the callback. Otherwise throws CORRUPT.
  */
 export function throwOrWarnOnCorruption(
   dir: string,

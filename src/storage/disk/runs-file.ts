@@ -1,6 +1,6 @@
 /**
- * Remembers the last restarts of a node, and which of them followed a crash. Only diagnosis depends on the file, so it is
- * not synced, and a node ignores every failure to read or write it.
+ * Remembers the last restarts of a node, and which of them followed a crash. Only diagnosis depends on the
+ * file, so it is not synced, and a node ignores every failure to read or write it.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';

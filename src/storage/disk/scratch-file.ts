@@ -1,16 +1,17 @@
 /**
- * Stores the values that exceed the memory budget. The file is not part of the durable data: it is never synced, is
- * unlinked as soon as it is open, and disappears with the process. After a restart the state is rebuilt from snapshot
- * and log.
+ * Stores the values that exceed the memory budget. The file is not part of the durable data: it is never
+ * synced, is unlinked as soon as it is open, and disappears with the process. After a restart the state is
+ * rebuilt from snapshot and log.
  *
  *   slots of 64 KiB      the unit of allocation; a block of values occupies any free slots, adjacent or not
  *   pages of 4 KiB       the unit of reading and checking; their CRC-32s stay in memory
  *
- * Reading a value of 256 B reads one page, which takes about 7 µs from the system's page cache; reading the whole slot
- * would take 37 µs (Node 20). The pages that were read last stay cached, which speeds up reads of adjacent values. All
- * other caching is left to the operating system.
+ * Reading a value of 256 B reads one page, which takes about 7 µs from the system's page cache; reading the
+ * whole slot would take 37 µs (Node 20). The pages that were read last stay cached, which speeds up reads of
+ * adjacent values. All other caching is left to the operating system.
  *
- * Node.js cannot punch holes into a file. So `shrink` moves the last slots into free ones, and truncates the file.
+ * Node.js cannot punch holes into a file. So `shrink` moves the last slots into free ones, and truncates the
+ * file.
  */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
@@ -65,8 +66,8 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   /**
-   * Stores a block and returns its handle; null if the disk is full or no descriptor is free. Throws IO_FAILED for
-   * other errors.
+   * Stores a block and returns its handle; null if the disk is full or no descriptor is free. Throws
+   * IO_FAILED for other errors.
    */
   write(content: Uint8Array): ColdBlockHandle | null {
     const stored: StoredBlock = { slots: [], bytes: content.length };
@@ -130,8 +131,8 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   /**
-   * Reads the bytes [from, to) of a slot. The result is a view that is valid only until the next read. `slotBytes` is
-   * the number of bytes in the slot that hold data.
+   * Reads the bytes [from, to) of a slot. The result is a view that is valid only until the next read.
+   * `slotBytes` is the number of bytes in the slot that hold data.
    */
   #readSlot(slot: number, from: number, to: number, slotBytes: number): Uint8Array {
     const firstPage = Math.floor(from / PAGE_BYTES);
@@ -230,8 +231,8 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   /**
-   * Returns the error for a checksum mismatch. The code is IO_FAILED, not CORRUPT, because CORRUPT would make the node
-   * discard its log, which is not affected.
+   * Returns the error for a checksum mismatch. The code is IO_FAILED, not CORRUPT, because CORRUPT would make
+   * the node discard its log, which is not affected.
    */
   #checksumError(): QuorateError {
     const message = `the scratch file ${this.#path} is corrupt: read verification failed`;
@@ -240,7 +241,9 @@ export class ScratchFile implements ColdBlockStore {
   }
 }
 
-/** Opens a file and unlinks it immediately. A crash in between leaves an empty file, which is reused later. */
+/**
+ * Opens a file and unlinks it immediately. A crash in between leaves an empty file, which is reused later.
+ */
 function openAndUnlink(path: string): number {
   const descriptor = openSync(path, 'w+', PRIVATE_FILE_MODE);
   rmSync(path, { force: true });

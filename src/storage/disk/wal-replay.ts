@@ -1,15 +1,17 @@
 /**
  * Replays LevelDB's write-ahead log (WAL) into tables before the database is opened.
  *
- * LevelDB does that itself, but it ignores a failure to open or read the WAL and then deletes the file, and `level` does
- * not expose `paranoid_checks`. The watermark cannot prove that a replay was complete, because it lags by a few writes.
- * So LevelDB replays a copy, and the result is installed only if it contains every write of the WAL:
+ * LevelDB does that itself, but it ignores a failure to open or read the WAL and then deletes the file, and
+ * `level` does not expose `paranoid_checks`. The watermark cannot prove that a replay was complete, because
+ * it lags by a few writes. So LevelDB replays a copy, and the result is installed only if it contains every
+ * write of the WAL:
  *
  *   1  stage    copy the WAL to a staging directory, and symlink the files that LevelDB only reads
  *   2  replay   open the staged database, and compare it with the WAL as `readWal` parses it
  *   3  install  move the new tables and the new MANIFEST to `log/`, and then replace CURRENT
  *
- * Replacing CURRENT is the atomic commit. After a crash or an error before it, `log/` is still the original database.
+ * Replacing CURRENT is the atomic commit. After a crash or an error before it, `log/` is still the original
+ * database.
  */
 import { copyFile, mkdir, readdir, rename, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
@@ -32,7 +34,8 @@ interface ReplayOptions extends Pick<OpenEngineOptions, 'verifyReplay'> {
 export async function replayWal(wal: Wal, { log, staging, verifyReplay }: ReplayOptions): Promise<void> {
   await rm(staging, { recursive: true, force: true });
   await mkdir(staging);
-  // A link would be unsafe: if LevelDB misses a WAL file in its listing, it may reuse the name and truncate the file.
+  // A link would be unsafe: if LevelDB misses a WAL file in its listing, it may reuse the name and truncate
+  // the file.
   for (const name of wal.files) await copyFile(path.join(log, name), path.join(staging, name));
   for (const name of wal.baseFiles) await linkOrCopy(path.join(log, name), path.join(staging, name));
 

@@ -30,8 +30,8 @@ export class ByteCursor {
   }
 
   /**
-   * Reads a varint: seven bits per byte, least significant first. LevelDB always writes the shortest form, so a longer
-   * form counts as corruption.
+   * Reads a varint: seven bits per byte, least significant first. LevelDB always writes the shortest form, so
+   * a longer form counts as corruption.
    */
   varint(): number {
     let value = 0;

@@ -1,13 +1,13 @@
 /**
- * Computes CRC-32C, the checksum in LevelDB's files. LevelDB stores it masked (rotated, plus a constant), because a CRC
- * is weak over data that itself contains CRCs.
+ * Computes CRC-32C, the checksum in LevelDB's files. LevelDB stores it masked (rotated, plus a constant),
+ * because a CRC is weak over data that itself contains CRCs.
  */
 const POLYNOMIAL = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
 
 /**
- * Number of lookup tables (slicing-by-16). Row k holds the CRC contribution of a byte that is followed by k more bytes.
- * Processing 16 bytes at a time is six times as fast as single bytes: 2,200 MB/s on one core.
+ * Number of lookup tables (slicing-by-16). Row k holds the CRC contribution of a byte that is followed by k
+ * more bytes. Processing 16 bytes at a time is six times as fast as single bytes: 2,200 MB/s on one core.
  */
 const ROWS = 16;
 const TABLE = makeTable();
@@ -27,8 +27,8 @@ function makeTable(): Int32Array {
 }
 
 /**
- * Returns the CRC contribution of a little-endian 32-bit word that is followed by `row` more bytes. It calls no helper,
- * because V8 would not inline sixteen calls.
+ * Returns the CRC contribution of a little-endian 32-bit word that is followed by `row` more bytes. It calls
+ * no helper, because V8 would not inline sixteen calls.
  */
 function crcOfWord(table: Int32Array, row: number, word: number): number {
   const at = row << 8;

@@ -1,6 +1,6 @@
 /**
- * Reads LevelDB's write-ahead logs and its MANIFEST, which have the same format. A file consists of 32 KiB blocks, and
- * a record that crosses a block boundary is split into fragments. Each fragment has:
+ * Reads LevelDB's write-ahead logs and its MANIFEST, which have the same format. A file consists of 32 KiB
+ * blocks, and a record that crosses a block boundary is split into fragments. Each fragment has:
  *
  *   4 bytes   CRC-32C of the type and the data
  *   2 bytes   length of the data
@@ -18,9 +18,14 @@ const LAST = 4;
 
 export type LogFileItem =
   | { readonly kind: 'record'; readonly offset: number; readonly data: Uint8Array }
-  /** A corrupt record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
+  /**
+   * A corrupt record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB
+   * does.
+   */
   | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string }
-  /** The file ends within a record. Either the process crashed while writing it, or a length field is corrupt. */
+  /**
+   * The file ends within a record. Either the process crashed while writing it, or a length field is corrupt.
+   */
   | { readonly kind: 'torn'; readonly offset: number };
 
 export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {

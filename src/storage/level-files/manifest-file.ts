@@ -1,7 +1,7 @@
 /**
- * Parses LevelDB's MANIFEST to find the files that are in use (db/version_edit.cc). The MANIFEST is a log of changes,
- * each a list of tagged fields. Obsolete tables may still exist on disk, and must be ignored: they can hold deleted
- * keys.
+ * Parses LevelDB's MANIFEST to find the files that are in use (db/version_edit.cc). The MANIFEST is a log of
+ * changes, each a list of tagged fields. Obsolete tables may still exist on disk, and must be ignored: they
+ * can hold deleted keys.
  */
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
@@ -9,7 +9,8 @@ import { readLogFile } from './log-file.ts';
 export interface LiveFiles {
   readonly tables: ReadonlySet<number>;
   /**
-   * LevelDB still needs the write-ahead logs numbered `firstLog` or higher, and number `previousLog` unless it is 0.
+   * LevelDB still needs the write-ahead logs numbered `firstLog` or higher, and number `previousLog` unless
+   * it is 0.
    */
   readonly firstLog: number;
   readonly previousLog: number;
@@ -44,7 +45,10 @@ export function readManifest(file: Uint8Array): ManifestResult {
   return { kind: 'corrupt', offset: file.length, what: 'it is truncated' };
 }
 
-/** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */
+/**
+ * Tags of the fields that every manifest must have: the first log file, the next file number, the last
+ * sequence.
+ */
 const NEEDED_TAGS = [2, 3, 4];
 
 function applyVersionEdit(cursor: ByteCursor, found: ManifestState): void {

@@ -1,7 +1,8 @@
 /**
- * Reads a LevelDB database directly from its files. LevelDB itself is unsuitable for inspection: it writes whenever it
- * opens a database, stops at the first missing file, and does not say where it found corruption. This reader keeps only the
- * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
+ * Reads a LevelDB database directly from its files. LevelDB itself is unsuitable for inspection: it writes
+ * whenever it opens a database, stops at the first missing file, and does not say where it found corruption.
+ * This reader keeps only the keys in memory. To get a value, it reads the value's whole file (a few
+ * megabytes) again.
  */
 import { corruptError } from '../contract/errors.ts';
 import { FILE_READ_AHEAD_COUNT, readAhead } from '../contract/read-ahead.ts';
@@ -35,8 +36,8 @@ export interface DatabaseContents {
   read(key: string): Promise<Uint8Array>;
   readonly corruptions: readonly FileCorruption[];
   /**
-   * The most serious corruption in a table, the MANIFEST or the file CURRENT; null if they are all intact. Even if there is
-   * corruption, `keys` lists the keys that are still readable.
+   * The most serious corruption in a table, the MANIFEST or the file CURRENT; null if they are all intact.
+   * Even if there is corruption, `keys` lists the keys that are still readable.
    */
   readonly unusable: FileCorruption | null;
 }
@@ -50,7 +51,8 @@ export interface DatabaseFiles {
 export async function readDatabase(files: DatabaseFiles): Promise<DatabaseContents> {
   const { live, unusable } = await findLiveFiles(files);
   const corruptions = live === null ? [unusable] : missingFiles(files, live);
-  // If the MANIFEST cannot be trusted, any file may hold live data. Sequence numbers identify the newest versions.
+  // If the MANIFEST cannot be trusted, any file may hold live data. Sequence numbers identify the newest
+  // versions.
   const isLive = live === null || corruptions.length > 0 ? (): boolean => true : createLiveFileFilter(live);
   const found = new KeyIndexBuilder(files, corruptions);
   for (const file of files.names.toSorted()) {
@@ -63,11 +65,12 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
 }
 
 /**
- * Checks the database's files before LevelDB opens them. Returns the most serious corruption, or null if there is none.
+ * Checks the database's files before LevelDB opens them. Returns the most serious corruption, or null if
+ * there is none.
  *
- * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it reads a
- * corrupt record. Ignores corruption in write-ahead logs: LevelDB skips corrupt records there, and recovery-checks.ts then
- * detects the missing data.
+ * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it
+ * reads a corrupt record. Ignores corruption in write-ahead logs: LevelDB skips corrupt records there, and
+ * recovery-checks.ts then detects the missing data.
  */
 export async function findDatabaseCorruption(files: DatabaseFiles): Promise<FileCorruption | null> {
   const { live, unusable } = await findLiveFiles(files);
@@ -76,8 +79,9 @@ export async function findDatabaseCorruption(files: DatabaseFiles): Promise<File
 }
 
 /**
- * Returns the files that the MANIFEST lists but that do not exist. A truncated MANIFEST still parses, but names files
- * that later ones have replaced. LevelDB would delete the tables that the lost part of the MANIFEST listed.
+ * Returns the files that the MANIFEST lists but that do not exist. A truncated MANIFEST still parses, but
+ * names files that later ones have replaced. LevelDB would delete the tables that the lost part of the
+ * MANIFEST listed.
  */
 function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileCorruption[] {
   const missing = missingTables(files, live).map((file) => ({ file, offset: 0, what: MISSING }));
@@ -93,8 +97,8 @@ function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileCorru
 }
 
 /**
- * Like `findDatabaseCorruption`, with bounded work, for a database that is open. It verifies only the newest table. It also
- * verifies the write-ahead log, which an open database never reads.
+ * Like `findDatabaseCorruption`, with bounded work, for a database that is open. It verifies only the newest
+ * table. It also verifies the write-ahead log, which an open database never reads.
  */
 export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<FileCorruption | null> {
   const { live, unusable } = await findLiveFiles(files);
@@ -115,8 +119,9 @@ export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<Fil
 }
 
 /**
- * Verifies the tables, and returns the first corruption that affects data. If only Bloom filters are corrupt, returns the
- * first such corruption. Returns null if all tables are intact. Reads the next tables while it verifies the current one.
+ * Verifies the tables, and returns the first corruption that affects data. If only Bloom filters are corrupt,
+ * returns the first such corruption. Returns null if all tables are intact. Reads the next tables while it
+ * verifies the current one.
  */
 async function findCorruptTable(
   files: DatabaseFiles,
@@ -208,7 +213,10 @@ type LiveFilesResult =
   | { readonly live: LiveFiles; readonly unusable: null; readonly manifestName: string }
   | { readonly live: null; readonly unusable: FileCorruption };
 
-/** Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file CURRENT. */
+/**
+ * Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file
+ * CURRENT.
+ */
 async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
   const current = await files.read('CURRENT');
   if (current === null) return corruptManifestResult('CURRENT', 0, MISSING);
@@ -235,7 +243,10 @@ interface NewestVersion {
 class KeyIndexBuilder {
   readonly #files: DatabaseFiles;
   readonly #newest = new Map<string, NewestVersion>();
-  /** Cache of the values of the file that was read last, because consecutive keys are usually in the same file. */
+  /**
+   * Cache of the values of the file that was read last, because consecutive keys are usually in the same
+   * file.
+   */
   #lastRead: { readonly file: string; readonly values: ReadonlyMap<string, Uint8Array> } | null = null;
   readonly #corruptions: FileCorruption[];
   #unusable: FileCorruption | null;
@@ -247,8 +258,8 @@ class KeyIndexBuilder {
   }
 
   /**
-   * Indexes the keys of one file and records any corruption. A corrupt table makes the database unusable; a corrupt
-   * write-ahead log does not.
+   * Indexes the keys of one file and records any corruption. A corrupt table makes the database unusable; a
+   * corrupt write-ahead log does not.
    */
   addFile(file: string, content: Uint8Array): void {
     for (const part of readFileParts(file, content)) {
@@ -308,8 +319,8 @@ class KeyIndexBuilder {
 }
 
 /**
- * Yields the key versions and the corruption in a table or write-ahead log. An incomplete last record in a log is ignored,
- * because that is normal after a crash.
+ * Yields the key versions and the corruption in a table or write-ahead log. An incomplete last record in a
+ * log is ignored, because that is normal after a crash.
  */
 function* readFileParts(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
@@ -336,9 +347,9 @@ const PUT = 1;
 const DELETION = 0;
 
 /**
- * Parses a write batch, which is one record of LevelDB's write-ahead log (db/write_batch.cc). It holds the first
- * sequence number (8 bytes), the number of operations (4 bytes), and the operations. A put is the byte 1, a key and a
- * value. A deletion is the byte 0 and a key.
+ * Parses a write batch, which is one record of LevelDB's write-ahead log (db/write_batch.cc). It holds the
+ * first sequence number (8 bytes), the number of operations (4 bytes), and the operations. A put is the byte
+ * 1, a key and a value. A deletion is the byte 0 and a key.
  *
  * Throws `MalformedBytesError`.
  */

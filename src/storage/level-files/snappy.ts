@@ -1,7 +1,12 @@
-/** Decompresses Google's Snappy format, which consists of literals and of back-references to earlier output. */
+/**
+ * Decompresses Google's Snappy format, which consists of literals and of back-references to earlier output.
+ */
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 
-/** Limit for the size of a decompressed block, in bytes. LevelDB's blocks have about 4 KiB, or one large value. */
+/**
+ * Limit for the size of a decompressed block, in bytes. LevelDB's blocks have about 4 KiB, or one large
+ * value.
+ */
 const MAX_BYTES = 64 * 1024 * 1024;
 
 /** Returns the decompressed bytes. Throws `MalformedBytesError` for invalid input. */
@@ -36,8 +41,8 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the length of a literal. Lengths up to 60 are encoded in the tag itself. For longer literals, the tag gives
- * the number of length bytes that follow.
+ * Returns the length of a literal. Lengths up to 60 are encoded in the tag itself. For longer literals, the
+ * tag gives the number of length bytes that follow.
  */
 function literalLength(tag: number, input: ByteCursor): number {
   return tag < 60 ? tag + 1 : input.littleEndianUint(tag - 59) + 1;

@@ -7,8 +7,8 @@
  *   1 byte         compression of everything above: 0 none, 1 Snappy
  *   4 bytes        CRC-32C
  *
- * A record has three varints: the length of the prefix shared with the previous key, the length of the rest of the key,
- * and the length of the value. The rest of the key and the value follow.
+ * A record has three varints: the length of the prefix shared with the previous key, the length of the rest
+ * of the key, and the length of the value. The rest of the key and the value follow.
  */
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { maskedCrc } from './crc32c.ts';
@@ -52,7 +52,8 @@ export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
 }
 
 /**
- * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a corrupt record.
+ * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a corrupt
+ * record.
  */
 function parseRecords(content: Uint8Array, records: TableBlock['records'][number][]): number {
   const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).littleEndianUint(4);

@@ -7,7 +7,8 @@
  *   index block       the location of each data block
  *   footer            48 bytes: the locations of the metaindex and index blocks, zero padding, and a magic number
  *
- * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence number.
+ * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence
+ * number.
  */
 import { ByteCursor } from './byte-cursor.ts';
 import { type BlockHandle, hasValidChecksum, readBlock, readHandle, tryParse } from './table-block.ts';
@@ -17,7 +18,10 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const SUFFIX_BYTES = 8;
 /** The type byte of a put. A deletion has type 0, and higher types are invalid. */
 const PUT = 1;
-/** The message for corrupt Bloom filters. This is the only harmless corruption in a table: Quorate never reads filters. */
+/**
+ * The message for corrupt Bloom filters. This is the only harmless corruption in a table: Quorate never reads
+ * filters.
+ */
 export const FILTERS_CORRUPT = 'its filters are corrupt';
 
 /** One put or deletion of a key. The version with the highest `sequence` number is the current one. */
@@ -38,7 +42,9 @@ export type TablePart =
   | { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] }
   | TableCorruption;
 
-/** Yields all readable key versions in a table, and a report for each corrupt part. Continues past corruption. */
+/**
+ * Yields all readable key versions in a table, and a report for each corrupt part. Continues past corruption.
+ */
 export function* readTable(file: Uint8Array): Generator<TablePart> {
   for (const part of readBlockHandles(file)) {
     if (part.kind === 'corrupt') yield part;
@@ -47,8 +53,8 @@ export function* readTable(file: Uint8Array): Generator<TablePart> {
 }
 
 /**
- * Verifies a table's checksums without parsing its records. Returns the first corruption found, or null. The Bloom filters
- * are checked last, so that their harmless corruption does not hide serious corruption.
+ * Verifies a table's checksums without parsing its records. Returns the first corruption found, or null. The
+ * Bloom filters are checked last, so that their harmless corruption does not hide serious corruption.
  */
 export function findTableCorruption(file: Uint8Array): TableCorruption | null {
   for (const part of readBlockHandles(file)) {
@@ -60,7 +66,10 @@ export function findTableCorruption(file: Uint8Array): TableCorruption | null {
   return null;
 }
 
-/** Yields the location of each data block without reading it, and any corruption of the footer, index or filters. */
+/**
+ * Yields the location of each data block without reading it, and any corruption of the footer, index or
+ * filters.
+ */
 function* readBlockHandles(
   file: Uint8Array,
 ): Generator<TableCorruption | { readonly kind: 'block'; readonly handle: BlockHandle }> {
@@ -118,7 +127,10 @@ function* readBlockKeyVersions(file: Uint8Array, handle: BlockHandle): Generator
   yield { kind: 'versions', versions: versions.filter((version) => version !== null) };
 }
 
-/** Splits LevelDB's internal key into user key, type and sequence number. Returns null if the key is malformed. */
+/**
+ * Splits LevelDB's internal key into user key, type and sequence number. Returns null if the key is
+ * malformed.
+ */
 function parseKeyVersion(internalKey: Uint8Array, value: Uint8Array): KeyVersion | null {
   const end = internalKey.length - SUFFIX_BYTES;
   if (end < 0) return null;

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes blocks. A block holds consecutive log entries under one LevelDB key. It has a checksum
- * (checksum-header.ts) and the hash of the previous block (hash-chain.ts). Blocks save time: LevelDB needs 7 to 10 µs
- * for an entry with its own key, but only 1.5 to 3 µs per entry for a block of 100.
+ * (checksum-header.ts) and the hash of the previous block (hash-chain.ts). Blocks save time: LevelDB needs 7
+ * to 10 µs for an entry with its own key, but only 1.5 to 3 µs per entry for a block of 100.
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   length            4 bytes, of the whole block
@@ -44,7 +44,10 @@ export interface LogBlock {
   readonly previous: ChainPoint;
   /** The block's entries; never empty. */
   readonly entries: readonly Entry[];
-  /** The last entry's index and term, and the hash of the log up to there. The next block stores it as `previous`. */
+  /**
+   * The last entry's index and term, and the hash of the log up to there. The next block stores it as
+   * `previous`.
+   */
   readonly end: ChainPoint;
   /** The encoded block, which is stored as one LevelDB value. */
   readonly value: Uint8Array;
@@ -55,7 +58,9 @@ export type DecodedBlock =
   | { readonly kind: 'corrupt' }
   | { readonly kind: 'unsupported'; readonly version: number };
 
-/** Encodes `entries` as one block. `entries` must not be empty, and must start at index `previous.index + 1`. */
+/**
+ * Encodes `entries` as one block. `entries` must not be empty, and must start at index `previous.index + 1`.
+ */
 export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): LogBlock {
   const first = entries[0];
   const last = entries.at(-1);

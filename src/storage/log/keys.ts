@@ -1,5 +1,6 @@
 /**
- * The keys of the log's LevelDB database. Indexes are encoded so that keys sort in index order (see log-records.ts).
+ * The keys of the log's LevelDB database. Indexes are encoded so that keys sort in index order (see
+ * log-records.ts).
  *
  *   'b' index       a block of entries; `index` is its first entry
  *   'b' index 's'   a state record (term, vote and log bounds); `index` is the log's last entry when it was written
@@ -32,7 +33,10 @@ export function stateKey(end: LogIndex): Uint8Array {
   return key;
 }
 
-/** Returns a key of `length` bytes that begins with the tag and the index. The caller must write the other bytes. */
+/**
+ * Returns a key of `length` bytes that begins with the tag and the index. The caller must write the other
+ * bytes.
+ */
 function allocateKey(index: LogIndex, length: number): Uint8Array {
   const key = Buffer.allocUnsafe(length);
   key[0] = BLOCK_TAG;

@@ -1,6 +1,7 @@
 /**
- * Verifies the log on disk in the background, a few records at a time. Checks each record's checksum and its link in
- * the hash chain. Without this check, corruption would be found only when a follower or a restart needs the data.
+ * Verifies the log on disk in the background, a few records at a time. Checks each record's checksum and its
+ * link in the hash chain. Without this check, corruption would be found only when a follower or a restart
+ * needs the data.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -11,8 +12,8 @@ import { firstIndexOf, stateKey } from './keys.ts';
 import { decodeStateRecord } from './log-records.ts';
 
 /**
- * The number of LevelDB records that one step of the background verification reads. About half of the records are
- * blocks of entries of up to 256 KiB, so a step reads up to about 4 MiB.
+ * The number of LevelDB records that one step of the background verification reads. About half of the records
+ * are blocks of entries of up to 256 KiB, so a step reads up to about 4 MiB.
  */
 const PAGE_RECORDS = 32;
 
@@ -27,8 +28,9 @@ export interface BlockCheckResult {
 }
 
 /**
- * Verifies up to `PAGE_RECORDS` records that follow the log position `after`. `end` is the log's last position. Also
- * reports corruption if the log does not end with a state record (term, vote and log bounds), as every write does.
+ * Verifies up to `PAGE_RECORDS` records that follow the log position `after`. `end` is the log's last
+ * position. Also reports corruption if the log does not end with a state record (term, vote and log bounds),
+ * as every write does.
  */
 export async function checkBlocks(
   engine: KeyValueEngine,
@@ -65,9 +67,9 @@ async function readPage(
 }
 
 /**
- * Verifies one record against `before`, the point up to which the log is already verified. Returns the new verified
- * point, which is unchanged for a record without entries. Returns null if the record is corrupt or breaks the hash
- * chain.
+ * Verifies one record against `before`, the point up to which the log is already verified. Returns the new
+ * verified point, which is unchanged for a record without entries. Returns null if the record is corrupt or
+ * breaks the hash chain.
  */
 function verifyRecord(record: EngineRecord, before: ChainPoint): ChainPoint | null {
   const first = firstIndexOf(record.key);

@@ -33,8 +33,8 @@ export interface OpenLogOptions {
   readonly files: FileEngine;
   readonly snapshots: SnapshotFiles;
   /**
-   * The directory's random id, as 32 hex digits. It seeds the log's hash chain, so that a log copied from another
-   * directory is rejected.
+   * The directory's random id, as 32 hex digits. It seeds the log's hash chain, so that a log copied from
+   * another directory is rejected.
    */
   readonly incarnation: string;
   readonly genesisMembership: Membership;
@@ -96,8 +96,8 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
 }
 
 /**
- * Rejects with CORRUPT or REPAIRING, as `openLog` would, if LevelDB's write-ahead log has lost acknowledged writes.
- * Writes nothing, and scans the log only if there is a sign of loss.
+ * Rejects with CORRUPT or REPAIRING, as `openLog` would, if LevelDB's write-ahead log has lost acknowledged
+ * writes. Writes nothing, and scans the log only if there is a sign of loss.
  */
 export async function assertWalComplete(
   { engine, files, incarnation }: Pick<OpenLogOptions, 'engine' | 'files' | 'incarnation'>,
@@ -143,8 +143,9 @@ function initialStateRecord(start: ChainPoint): StateRecord {
 }
 
 /**
- * Returns the membership to assume at the start of the log. That is the cluster's initial membership if the log was
- * never compacted, and otherwise the newest snapshot's membership. Membership entries in the log override it.
+ * Returns the membership to assume at the start of the log. That is the cluster's initial membership if the
+ * log was never compacted, and otherwise the newest snapshot's membership. Membership entries in the log
+ * override it.
  */
 function membershipAtLogStart(
   base: LogIndex,
@@ -155,14 +156,20 @@ function membershipAtLogStart(
   return { index: Math.min(base, newest.membershipIndex), membership: newest.membership };
 }
 
-/** Returns the term runs of the log, preceded by those of compacted entries that the newest snapshot has stored. */
+/**
+ * Returns the term runs of the log, preceded by those of compacted entries that the newest snapshot has
+ * stored.
+ */
 function mergeTermRuns({ base, terms }: LogScan, newest: SnapshotManifest | undefined): readonly TermRun[] {
   const earlier = newest?.terms.filter(({ from }) => from <= base.index) ?? [];
   if (earlier.at(-1)?.term !== base.term) return terms;
   return [...earlier, ...terms.filter(({ term }) => term > base.term)];
 }
 
-/** Returns a copy of `record` with the log end that the scan found, and with the commit index clamped to the log. */
+/**
+ * Returns a copy of `record` with the log end that the scan found, and with the commit index clamped to the
+ * log.
+ */
 function clampStateToScan(scan: LogScan, record: StateRecord): StateRecord {
   const commitHint = Math.max(scan.base.index, Math.min(record.commitHint, scan.end.index));
   return { ...record, end: scan.end, commitHint };
@@ -180,17 +187,18 @@ function toDurableState({ base, end, terms, memberships }: LogScan, state: State
 }
 
 /**
- * Ensures at startup that the log continues from the newest snapshot. Only the newest snapshot is compared, because
- * only that snapshot can have come from another node. The action depends on the snapshot's last entry:
+ * Ensures at startup that the log continues from the newest snapshot. Only the newest snapshot is compared,
+ * because only that snapshot can have come from another node. The action depends on the snapshot's last
+ * entry:
  *
  *   it is in the log                        keep both the log and the snapshot
  *   it is after the log's end               discard the log, and start an empty log after the snapshot
  *   the log has another term at its index   discard the log, and start an empty log after the snapshot
  *   it is before the last compacted entry   ignore the snapshot, which is too old
  *
- * Returns the snapshot that must replace the log, or null if the log already continues from the newest snapshot. Drops
- * snapshots that are too old or corrupt. Rejects with REPAIRING if the log is compacted and no snapshot covers the
- * removed entries.
+ * Returns the snapshot that must replace the log, or null if the log already continues from the newest
+ * snapshot. Drops snapshots that are too old or corrupt. Rejects with REPAIRING if the log is compacted and
+ * no snapshot covers the removed entries.
  */
 async function findSnapshotAheadOfLog(
   log: LogScan,
@@ -203,7 +211,8 @@ async function findSnapshotAheadOfLog(
     const { id, last } = manifest;
     if (logContains(log, last)) return null;
     if (last.index <= commitHint) throw corruptError(`snapshot ${id} does not match the committed log`);
-    // Verify every chunk of the snapshot first, because the caller will delete the log and rely on the snapshot.
+    // Verify every chunk of the snapshot first, because the caller will delete the log and rely on the
+    // snapshot.
     if (await snapshots.isIntact(manifest)) return manifest;
     warn(`snapshot ${id} is corrupt`);
     snapshots.markCorrupt(manifest);
@@ -215,8 +224,8 @@ async function findSnapshotAheadOfLog(
 }
 
 /**
- * Whether the log contains a snapshot's last entry. If so, log and snapshot agree up to that entry, by Raft's Log
- * Matching property.
+ * Whether the log contains a snapshot's last entry. If so, log and snapshot agree up to that entry, by Raft's
+ * Log Matching property.
  */
 function logContains({ base, terms, end }: LogScan, { index, term }: LogPosition): boolean {
   if (index === base.index) return term === base.term;

@@ -1,7 +1,8 @@
 /**
- * Reads log entries by index. Entries are stored in blocks: one lookup finds the first block, and the following blocks
- * are read in order. Every block read from disk is verified, because LevelDB does not detect flipped bits
- * (docs/internals/storage.md). Recently read blocks are cached, because a lagging follower needs consecutive ranges.
+ * Reads log entries by index. Entries are stored in blocks: one lookup finds the first block, and the
+ * following blocks are read in order. Every block read from disk is verified, because LevelDB does not detect
+ * flipped bits (docs/internals/storage.md). Recently read blocks are cached, because a lagging follower needs
+ * consecutive ranges.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -14,13 +15,14 @@ import { firstIndexOf } from './keys.ts';
 import { readBlockAt, readBlocks } from './log-records.ts';
 
 /**
- * Minimum number of bytes to read at once from consecutive blocks. Small writes create blocks of a single entry, and
- * reading those one by one took most of a restart's time. Verifying this many bytes takes about 2 ms.
+ * Minimum number of bytes to read at once from consecutive blocks. Small writes create blocks of a single
+ * entry, and reading those one by one took most of a restart's time. Verifying this many bytes takes about
+ * 2 ms.
  */
 const PAGE_BYTES = 64 * 1024;
 /**
- * The fraction of a full cache that is evicted at once. Evicting one block at a time would be slow, because each new
- * iteration of a Map must first skip all recently deleted entries.
+ * The fraction of a full cache that is evicted at once. Evicting one block at a time would be slow, because
+ * each new iteration of a Map must first skip all recently deleted entries.
  */
 const EVICTED_FRACTION = 1 / 4;
 
@@ -32,9 +34,9 @@ export class LogReader {
   #cacheBytes = 0;
   #latest: LogBlock | null = null;
   /**
-   * Incremented when a truncation of the log begins and again when it is durable, so the value is odd in between. A
-   * read uses it to detect a concurrent truncation. In that case its blocks may be outdated, and a missing block is
-   * expected.
+   * Incremented when a truncation of the log begins and again when it is durable, so the value is odd in
+   * between. A read uses it to detect a concurrent truncation. In that case its blocks may be outdated, and a
+   * missing block is expected.
    */
   #truncations = 0;
   /** The last compacted index. Reads at or below this index return no entries. */
@@ -47,8 +49,8 @@ export class LogReader {
   }
 
   /**
-   * Reads the entries from `from` to `to`, inclusive, up to about `maxBytes`. The result is empty only if the entry at
-   * `from` was compacted, or was truncated during the read.
+   * Reads the entries from `from` to `to`, inclusive, up to about `maxBytes`. The result is empty only if the
+   * entry at `from` was compacted, or was truncated during the read.
    */
   async read(from: LogIndex, to: LogIndex, maxBytes: number): Promise<readonly Entry[]> {
     if (from <= this.#base) return [];
@@ -92,7 +94,8 @@ export class LogReader {
   }
 
   /**
-   * Returns the block after the given block, or null if there is none. Also reads ahead a few blocks into the cache.
+   * Returns the block after the given block, or null if there is none. Also reads ahead a few blocks into the
+   * cache.
    */
   async #blockAfter({ end }: LogBlock, wantedBytes: number): Promise<LogBlock | null> {
     const first = end.index + 1;
@@ -103,8 +106,8 @@ export class LogReader {
     if (record === undefined || firstIndexOf(record.key) !== first) return null;
     const block = decodeBlockOrThrow(record, first);
     if (this.#truncations !== truncations) return block;
-    // Cache the blocks that were read ahead, and then the requested block, so that it is evicted last. Skip corrupt
-    // blocks; the corruption is reported when a read needs such a block.
+    // Cache the blocks that were read ahead, and then the requested block, so that it is evicted last. Skip
+    // corrupt blocks; the corruption is reported when a read needs such a block.
     for (const each of behind) {
       const decoded = decodeBlock(each.value);
       if (decoded.kind === 'valid' && matchesKey(decoded.block, each)) this.#addToCache(decoded.block);
@@ -119,8 +122,8 @@ export class LogReader {
   }
 
   /**
-   * Marks the start of a truncation. Call this before its batch is written: a read may see the batch before the write's
-   * callback runs.
+   * Marks the start of a truncation. Call this before its batch is written: a read may see the batch before
+   * the write's callback runs.
    */
   beginTruncation(): void {
     this.#truncations += 1;
@@ -133,8 +136,8 @@ export class LogReader {
   }
 
   /**
-   * Returns the cached block that contains the entry at `index`, or null. Only two blocks are considered: the one that
-   * begins at `index`, and the one that was read last. That is enough for sequential reads.
+   * Returns the cached block that contains the entry at `index`, or null. Only two blocks are considered: the
+   * one that begins at `index`, and the one that was read last. That is enough for sequential reads.
    */
   #findCached(index: LogIndex): LogBlock | null {
     const beginning = this.#cache.get(index);
@@ -144,7 +147,10 @@ export class LogReader {
     return found;
   }
 
-  /** Caches the block as the most recently used. Evicts the least recently used blocks if the cache is too large. */
+  /**
+   * Caches the block as the most recently used. Evicts the least recently used blocks if the cache is too
+   * large.
+   */
   #addToCache(block: LogBlock): void {
     this.#evict(block);
     this.#cache.set(block.previous.index + 1, block);

@@ -1,13 +1,14 @@
 /**
- * Reads the records in the log's LevelDB database. Each write stores its blocks of entries, followed by a state record
- * (term, vote and log bounds). Only the newest state record is current, and it is always the last record. Older state
- * records are deleted by compaction. In this example of three writes, bN is a block that starts at index N, and sN is
- * the state record of a log that ends at N:
+ * Reads the records in the log's LevelDB database. Each write stores its blocks of entries, followed by a
+ * state record (term, vote and log bounds). Only the newest state record is current, and it is always the
+ * last record. Older state records are deleted by compaction. In this example of three writes, bN is a block
+ * that starts at index N, and sN is the state record of a log that ends at N:
  *
  *   b1 b11 s20 │ b21 s25 │ b26 s26 │ …
  *
- * With this layout, the keys of each write sort after those of earlier writes, so LevelDB has no overlapping tables to
- * merge. With one fixed key for the state record, all tables overlapped, and LevelDB wrote the log 2.4 times.
+ * With this layout, the keys of each write sort after those of earlier writes, so LevelDB has no overlapping
+ * tables to merge. With one fixed key for the state record, all tables overlapped, and LevelDB wrote the log
+ * 2.4 times.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
@@ -15,16 +16,16 @@ import { blockKey, FIRST_KEY, firstIndexOf, keyAfter, LAST_KEY, MAX_INDEX, state
 import { type DecodedState, decodeState } from './state-record.ts';
 
 /**
- * The number of records that a backward search must read to find a block of entries. Two are enough, because at most
- * one record of another kind (with term, vote and log bounds) follows each block.
+ * The number of records that a backward search must read to find a block of entries. Two are enough, because
+ * at most one record of another kind (with term, vote and log bounds) follows each block.
  */
 const MAX_RECORDS_PER_BLOCK = 2;
 /** Number of keys to read at a time when listing the keys that a truncation deletes. */
 const PAGE_KEYS = 128;
 
 /**
- * Returns the first blocks that begin at or after `from`, in order, up to about `maxBytes`. The result is empty only if
- * there are no such blocks.
+ * Returns the first blocks that begin at or after `from`, in order, up to about `maxBytes`. The result is
+ * empty only if there are no such blocks.
  */
 export async function readBlocks(
   engine: KeyValueEngine,
@@ -40,7 +41,9 @@ export async function readBlocks(
   }
 }
 
-/** Returns the last block that begins at or before `index`, which is the only block that can contain `index`. */
+/**
+ * Returns the last block that begins at or before `index`, which is the only block that can contain `index`.
+ */
 export async function readBlockAt(
   engine: KeyValueEngine,
   index: LogIndex,
@@ -62,8 +65,8 @@ export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise
 }
 
 /**
- * Reads the newest state record (term, vote and log bounds), which must be the last record in the database. Reports
- * `absent` if the database is empty or ends with a block of entries.
+ * Reads the newest state record (term, vote and log bounds), which must be the last record in the database.
+ * Reports `absent` if the database is empty or ends with a block of entries.
  */
 export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
   const [last] = await engine.range(FIRST_KEY, LAST_KEY, 1, true);
@@ -71,8 +74,8 @@ export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
 }
 
 /**
- * Decodes a state record (term, vote and log bounds). The record counts as corrupt if the index in its key differs from
- * the log end that it stores.
+ * Decodes a state record (term, vote and log bounds). The record counts as corrupt if the index in its key
+ * differs from the log end that it stores.
  */
 export function decodeStateRecord({ key, value }: EngineRecord): DecodedState {
   const found = decodeState(value);

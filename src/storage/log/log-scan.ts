@@ -1,6 +1,7 @@
 /**
- * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its link in the
- * hash chain, and stops at the first record that fails. recovery-checks.ts then decides whether the node may start.
+ * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its
+ * link in the hash chain, and stops at the first record that fails. recovery-checks.ts then decides whether
+ * the node may start.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
@@ -32,8 +33,8 @@ export interface LogScan {
   readonly end: ChainPoint;
   readonly stop: ScanStopReason;
   /**
-   * The log's term and hash at each index that was passed to `scanLog` in `wantedIndexes`. The log has a hash only at
-   * the last entry of each stored block, so any other index is missing from the map.
+   * The log's term and hash at each index that was passed to `scanLog` in `wantedIndexes`. The log has a hash
+   * only at the last entry of each stored block, so any other index is missing from the map.
    */
   readonly points: ReadonlyMap<LogIndex, ChainPoint>;
   readonly terms: readonly TermRun[];
@@ -89,9 +90,9 @@ class LogScanner {
   }
 
   /**
-   * Verifies a state record (term, vote, log bounds and write count). Each write puts its state record after all other
-   * records, so write counts must increase in key order. A count that fails to increase belongs to an old record: a
-   * truncation deleted it, but LevelDB has lost the deletion.
+   * Verifies a state record (term, vote, log bounds and write count). Each write puts its state record after
+   * all other records, so write counts must increase in key order. A count that fails to increase belongs to
+   * an old record: a truncation deleted it, but LevelDB has lost the deletion.
    */
   #scanStateRecord(record: EngineRecord): ScanStopReason | null {
     const found = decodeStateRecord(record);
@@ -182,7 +183,10 @@ function corruptionStopReason(detail: string): ScanStopReason {
 /** Offset of the cluster time, the leader's timestamp, in each command's header (wire/log/envelope.ts). */
 const TIME_AT = 2;
 
-/** Returns the leader's timestamp from an encoded command, without decoding the rest; 0 if the header is invalid. */
+/**
+ * Returns the leader's timestamp from an encoded command, without decoding the rest; 0 if the header is
+ * invalid.
+ */
 export function clusterTimeOf(data: Uint8Array): number {
   if (data.length < TIME_AT + UINT53_BYTES || data[0] !== ENVELOPE_FORMAT) return 0;
   return Math.max(0, getUint53(new DataView(data.buffer, data.byteOffset, data.byteLength), TIME_AT));

@@ -1,6 +1,6 @@
 /**
- * The durable log. Each write from the Raft core becomes one atomic, synced LevelDB batch. Only one batch is written at
- * a time; the core collects the changes that arrive meanwhile into its next write (group commit).
+ * The durable log. Each write from the Raft core becomes one atomic, synced LevelDB batch. Only one batch is
+ * written at a time; the core collects the changes that arrive meanwhile into its next write (group commit).
  */
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
@@ -28,26 +28,29 @@ import { encodeState, type StateRecord } from './state-record.ts';
 import type { DurableWatermark, ScheduleTimer } from './watermark.ts';
 
 /**
- * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one
- * append message, and large enough for the entries of one busy event-loop iteration.
+ * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small
+ * enough for one append message, and large enough for the entries of one busy event-loop iteration.
  */
 export const MAX_BLOCK_BYTES = 256 * 1024;
-/** Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers. */
+/**
+ * Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers.
+ */
 export const MAX_CACHE_BYTES = 4 * 1024 * 1024;
 /**
- * The size limit of a "small" LevelDB batch, in bytes. After small batches, the log updates the watermark file (its
- * count of durable batches) less often, which saves syncs. Size is measured in bytes, because a single entry can hold
- * the requests of hundreds of clients.
+ * The size limit of a "small" LevelDB batch, in bytes. After small batches, the log updates the watermark
+ * file (its count of durable batches) less often, which saves syncs. Size is measured in bytes, because a
+ * single entry can hold the requests of hundreds of clients.
  */
 const MAX_SMALL_BYTES = 1_024;
 /**
- * How long compacted entries may wait for deletion, in milliseconds. Normally the next write deletes them. If no write
- * comes within this time, the log writes an extra batch to delete them, because the disk space may be needed.
+ * How long compacted entries may wait for deletion, in milliseconds. Normally the next write deletes them. If
+ * no write comes within this time, the log writes an extra batch to delete them, because the disk space may
+ * be needed.
  */
 const IDLE_MS = 1_000;
 /**
- * The pause between the batches that an idle log writes only to delete compacted blocks of entries. The pause is short,
- * because each batch deletes only a few blocks, and a log of 1 GB can have a million blocks.
+ * The pause between the batches that an idle log writes only to delete compacted blocks of entries. The pause
+ * is short, because each batch deletes only a few blocks, and a log of 1 GB can have a million blocks.
  */
 const COMPACTION_WRITE_INTERVAL_MS = 50;
 
@@ -68,7 +71,9 @@ export interface DurableLogOptions {
 
 type LogWriteCallback = (error: Error | null) => void;
 
-/** The changes that truncate the log: the keys to delete, a shortened block to rewrite, and the log's new end. */
+/**
+ * The changes that truncate the log: the keys to delete, a shortened block to rewrite, and the log's new end.
+ */
 interface Truncation {
   readonly end: ChainPoint;
   readonly deletes: readonly Uint8Array[];
@@ -84,19 +89,28 @@ export class DurableLog implements LogStore {
   readonly #watermark: DurableWatermark;
   readonly #maxBlockBytes: number;
   readonly #schedule: ScheduleTimer;
-  /** The term, vote and log bounds of the newest durable batch. All entries up to its `end` are durable too. */
+  /**
+   * The term, vote and log bounds of the newest durable batch. All entries up to its `end` are durable too.
+   */
   #state: StateRecord;
-  /** Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in flight. */
+  /**
+   * Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in
+   * flight.
+   */
   #deleteEpoch = 0;
   #busy = false;
   /** True while the log writes an extra batch that only deletes compacted blocks. */
   #isCompactionWrite = false;
   /**
-   * Starts a write that was postponed because the log was busy deleting compacted blocks; null if no write is waiting.
+   * Starts a write that was postponed because the log was busy deleting compacted blocks; null if no write is
+   * waiting.
    */
   #deferredWrite: (() => void) | null = null;
   #cancelCompactionWrite: (() => void) | null = null;
-  /** True if no `write` call has arrived since the log last started a batch that only deletes compacted blocks. */
+  /**
+   * True if no `write` call has arrived since the log last started a batch that only deletes compacted
+   * blocks.
+   */
   #isIdle = false;
   /** Called with the last removed index after each durable compaction step. Set by `compact`. */
   #onCompacted: (base: LogIndex) => void = () => {};
@@ -127,12 +141,16 @@ export class DurableLog implements LogStore {
     return this.#state.writes;
   }
 
-  /** Whether the log was closed without a failure. Only then may another log be opened on the same database. */
+  /**
+   * Whether the log was closed without a failure. Only then may another log be opened on the same database.
+   */
   get isClosedCleanly(): boolean {
     return this.#released;
   }
 
-  /** The error that stopped the log; null if there is none. It may come from a write that no caller awaited. */
+  /**
+   * The error that stopped the log; null if there is none. It may come from a write that no caller awaited.
+   */
   get failure(): Error | null {
     return this.#failure;
   }
@@ -178,8 +196,8 @@ export class DurableLog implements LogStore {
     const { commitHint } = this.#state;
     this.#isCompactionWrite = true;
     this.#isIdle = true;
-    // This empty write only serves to delete compacted blocks. If it fails, `#failure` stores the error, and the next
-    // call of `write` reports it.
+    // This empty write only serves to delete compacted blocks. If it fails, `#failure` stores the error, and
+    // the next call of `write` reports it.
     this.#startWrite({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
       const next = this.#deferredWrite;
       this.#isCompactionWrite = false;
@@ -219,7 +237,8 @@ export class DurableLog implements LogStore {
       if (error !== null) return done(error, { bytes: 0, next: null, corruptAt: null });
       const { bytes, verifiedTo, hasMore, corruptAt } = checked;
       const next = { after: verifiedTo, deleteEpoch };
-      // Report no corruption if a batch deleted blocks during the check: those blocks would look as if they were lost.
+      // Report no corruption if a batch deleted blocks during the check: those blocks would look as if they
+      // were lost.
       if (deleteEpoch % 2 === 1 || this.#deleteEpoch !== deleteEpoch) {
         return done(null, { bytes, next, corruptAt: null });
       }
@@ -228,8 +247,8 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Waits for the write in progress, then records the log's end in the watermark file. Leaves the database open,
-   * because the `DataDirectory` owns it.
+   * Waits for the write in progress, then records the log's end in the watermark file. Leaves the database
+   * open, because the `DataDirectory` owns it.
    */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -239,8 +258,8 @@ export class DurableLog implements LogStore {
       if (this.#busy) this.#onIdle = resolve;
       else resolve();
     });
-    // The data directory keeps a closed log until it opens the next one. The callback would keep the caller's state
-    // machine in memory meanwhile, when the node needs the room for the state of a snapshot.
+    // The data directory keeps a closed log until it opens the next one. The callback would keep the caller's
+    // state machine in memory meanwhile, when the node needs the room for the state of a snapshot.
     this.#onCompacted = () => {};
     if (this.#failure === null) {
       await new Promise<void>((resolve) => {
@@ -274,8 +293,8 @@ export class DurableLog implements LogStore {
       { key: stateKey(state.end.index), value: encodeState(state) },
     ];
     const deletes = [...(compacted?.deletes ?? []), ...(truncation?.deletes ?? [])];
-    // Tell the `LogReader` which entries this batch deletes, before the batch is written. A concurrent read may find
-    // the entries missing before the write's callback runs, and would otherwise report corruption.
+    // Tell the `LogReader` which entries this batch deletes, before the batch is written. A concurrent read
+    // may find the entries missing before the write's callback runs, and would otherwise report corruption.
     this.#reader.setBaseIndex(state.base.index);
     if (truncation !== null) this.#reader.beginTruncation();
     const putBytes = sumBy(puts, ({ value }) => value.length);
@@ -304,9 +323,9 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Truncates the log at `from` and executes the write. The watermark file records how far the log is durable, so after
-   * a crash the truncated entries would look like lost data. To prevent that, this method first lowers the watermark to
-   * the end of the last block that the truncation leaves unchanged.
+   * Truncates the log at `from` and executes the write. The watermark file records how far the log is
+   * durable, so after a crash the truncated entries would look like lost data. To prevent that, this method
+   * first lowers the watermark to the end of the last block that the truncation leaves unchanged.
    */
   #truncateAndWriteBatch(from: LogIndex, write: LogWrite, done: LogWriteCallback): void {
     callbackify(() => this.#planTruncation(from))((error: Error | null, plan) => {
@@ -322,8 +341,8 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Computes the changes that remove all entries from index `from` on. If `from` is in the middle of a block, that
-   * block is rewritten with only its earlier entries.
+   * Computes the changes that remove all entries from index `from` on. If `from` is in the middle of a block,
+   * that block is rewritten with only its earlier entries.
    */
   async #planTruncation(
     from: LogIndex,
@@ -340,7 +359,8 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Records a failure and stops all further writes: after a failure LevelDB may acknowledge writes that it then loses.
+   * Records a failure and stops all further writes: after a failure LevelDB may acknowledge writes that it
+   * then loses.
    */
   #stopAfterFailure(error: Error): void {
     this.#failure ??= ioError('the log could not be written', error);
@@ -355,8 +375,8 @@ export class DurableLog implements LogStore {
 }
 
 /**
- * Asserts that the write leaves no gap in the log, and appends no entry with a term above the stored current term. The
- * next start would reject such a log.
+ * Asserts that the write leaves no gap in the log, and appends no entry with a term above the stored current
+ * term. The next start would reject such a log.
  */
 function assertWriteContinuesLog({ truncateFrom, append, hardState }: LogWrite, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);

@@ -1,20 +1,22 @@
 /**
- * Decides whether an opened log contains everything that was acknowledged. The first rule in `RULES` that matches gives
- * the reason to reject the log.
+ * Decides whether an opened log contains everything that was acknowledged. The first rule in `RULES` that
+ * matches gives the reason to reject the log.
  *
  * Two records say how many batches were written and where the log ended:
  *
  * - The state record is part of every LevelDB batch, so it is exact.
- * - The watermark is a separate file that lags a few batches behind. It reveals batches that LevelDB lost entirely.
+ * - The watermark is a separate file that lags a few batches behind. It reveals batches that LevelDB lost
+ *   entirely.
  *
- * Neither record is ever ahead of the durable log. So if either record shows more than the log has, data was lost. The
- * node must not start with such a log, because it could vote twice or contradict an acknowledgement.
+ * Neither record is ever ahead of the durable log. So if either record shows more than the log has, data was
+ * lost. The node must not start with such a log, because it could vote twice or contradict an
+ * acknowledgement.
  *
- * The node also rejects a log with corruption beyond the end that the state record names. Batches are atomic, so such
- * corruption cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
+ * The node also rejects a log with corruption beyond the end that the state record names. Batches are atomic,
+ * so such corruption cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
  *
- * If the watermark points to an entry that was compacted since, only its batch count is compared. The same applies
- * after the log was reset to a snapshot.
+ * If the watermark points to an entry that was compacted since, only its batch count is compared. The same
+ * applies after the log was reset to a snapshot.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 import { corruptError, dataLossError } from '../contract/errors.ts';
@@ -33,7 +35,9 @@ export interface RecoveryInput {
 }
 
 interface RecoveryFacts extends RecoveryInput {
-  /** How far the log was durable according to the watermark file; null if the file is missing or unreadable. */
+  /**
+   * How far the log was durable according to the watermark file; null if the file is missing or unreadable.
+   */
   readonly watermark: Watermark | null;
   readonly record: StateRecord | null;
   readonly requiredIndex: number;
@@ -57,14 +61,14 @@ const RULES: readonly RecoveryRule[] = [
     rejection: () => corruptError('the hard state record failed verification'),
   },
   {
-    // The log has entries but does not end with a state record (term, vote and log bounds). Every batch ends with such
-    // a record, so data was lost.
+    // The log has entries but does not end with a state record (term, vote and log bounds). Every batch ends
+    // with such a record, so data was lost.
     matches: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
     rejection: () => dataLossError('the hard state record is missing'),
   },
   {
-    // The watermark file has counted more durable batches than the database has. So LevelDB has lost whole batches,
-    // perhaps with a vote.
+    // The watermark file has counted more durable batches than the database has. So LevelDB has lost whole
+    // batches, perhaps with a vote.
     matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
     rejection: ({ watermark, record }) =>
       dataLossError(

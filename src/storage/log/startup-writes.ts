@@ -1,6 +1,6 @@
 /**
- * The writes that are made while opening a log, after recovery-checks.ts has verified it. Each is durable before the
- * next.
+ * The writes that are made while opening a log, after recovery-checks.ts has verified it. Each is durable
+ * before the next.
  */
 
 import { ioError } from '../contract/errors.ts';
@@ -16,16 +16,20 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
 export interface LogOnDisk {
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
-  /** The content of the watermark file (how far the log was durable); null if the file is missing or unreadable. */
+  /**
+   * The content of the watermark file (how far the log was durable); null if the file is missing or
+   * unreadable.
+   */
   readonly watermark: Watermark | null;
   readonly state: StateRecord;
 }
 
 /**
- * Deletes the whole log and starts an empty log after the snapshot. The directory survives a crash after either step:
+ * Deletes the whole log and starts an empty log after the snapshot. The directory survives a crash after
+ * either step:
  *
- * 1. Lower the watermark (the record of how far the log is durable) to the start of the old log. The old log is still
- *    intact, so after a crash the next start repeats the reset.
+ * 1. Lower the watermark (the record of how far the log is durable) to the start of the old log. The old log
+ *    is still intact, so after a crash the next start repeats the reset.
  * 2. Delete all entries and store the new start of the log, in one atomic batch.
  *
  * Without step 1, the watermark could still name a deleted entry, and the next start would report data loss.
@@ -39,8 +43,8 @@ export async function resetLogToSnapshot(
   const { last } = snapshot;
   const { term, votedFor } = state.hardState;
   const base = chainStartAfterSnapshot(snapshot, incarnation);
-  // If the snapshot's last term is above this node's stored term, adopt that term with no vote. Had this node voted in
-  // that term, it would have stored the term first.
+  // If the snapshot's last term is above this node's stored term, adopt that term with no vote. Had this node
+  // voted in that term, it would have stored the term first.
   const hardState = last.term > term ? { term: last.term, votedFor: null } : { term, votedFor };
   const reset: StateRecord = {
     ...state,
@@ -55,11 +59,11 @@ export async function resetLogToSnapshot(
 }
 
 /**
- * Stores the log's write count and last position in the watermark file, which records how far the log is durable. Does
- * nothing if the file already has these values.
+ * Stores the log's write count and last position in the watermark file, which records how far the log is
+ * durable. Does nothing if the file already has these values.
  *
- * The log must already be durable up to `end`. Everything read from a newly opened log is durable, because LevelDB
- * flushes its write-ahead log when it opens.
+ * The log must already be durable up to `end`. Everything read from a newly opened log is durable, because
+ * LevelDB flushes its write-ahead log when it opens.
  */
 export async function writeWatermark(
   files: FileEngine,

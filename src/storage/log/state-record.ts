@@ -1,7 +1,7 @@
 /**
- * Encodes the state record, which every batch stores after its entries: the term, the vote, and the bounds of the log.
- * LevelDB can lose a batch without an error (docs/internals/storage.md). At the next start, `writes` (the number of batches) and
- * `end` reveal such a loss.
+ * Encodes the state record, which every batch stores after its entries: the term, the vote, and the bounds of
+ * the log. LevelDB can lose a batch without an error (docs/internals/storage.md). At the next start, `writes`
+ * (the number of batches) and `end` reveal such a loss.
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   writes            8 bytes
@@ -30,9 +30,9 @@ import {
 import { BLOCK_VERSION } from './block-codec.ts';
 
 /**
- * The format version of state records (term, vote and log bounds). It deliberately equals the format version of entry
- * blocks. Otherwise a block that a fault has put under a state record's key would be reported as an unsupported format,
- * although it is corruption.
+ * The format version of state records (term, vote and log bounds). It deliberately equals the format version
+ * of entry blocks. Otherwise a block that a fault has put under a state record's key would be reported as an
+ * unsupported format, although it is corruption.
  */
 export const STATE_VERSION = BLOCK_VERSION;
 
@@ -51,8 +51,8 @@ export interface StateRecord {
   /** The end of the log when this record was written. */
   readonly end: ChainPoint;
   /**
-   * The first hash of the log's hash chain, which identifies the data directory. It is stored separately, because
-   * compaction removes the start of the chain.
+   * The first hash of the log's hash chain, which identifies the data directory. It is stored separately,
+   * because compaction removes the start of the chain.
    */
   readonly origin: Uint8Array;
 }

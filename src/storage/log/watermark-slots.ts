@@ -1,7 +1,7 @@
 /**
- * The format of the watermark file, which records how far the log is durable. The file is outside LevelDB, so that it
- * can reveal writes that LevelDB has lost. Updates alternate between two slots of 4 KiB, so that a torn write leaves
- * the other slot intact. Each slot contains:
+ * The format of the watermark file, which records how far the log is durable. The file is outside LevelDB, so
+ * that it can reveal writes that LevelDB has lost. Updates alternate between two slots of 4 KiB, so that a
+ * torn write leaves the other slot intact. Each slot contains:
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   sequence          8 bytes; even in slot 0, odd in slot 1
@@ -24,7 +24,10 @@ export const SLOT_BYTES = 4_096;
 const END_AT = CHECKSUM_HEADER_BYTES + 16;
 
 export interface Watermark {
-  /** Counts the updates of the file, from 0. Of the file's two slots, the slot with the higher number is newer. */
+  /**
+   * Counts the updates of the file, from 0. Of the file's two slots, the slot with the higher number is
+   * newer.
+   */
   readonly sequence: number;
   /** The number of log batches that were durable when this record was written. */
   readonly writes: number;

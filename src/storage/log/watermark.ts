@@ -1,16 +1,19 @@
 /**
- * Updates the watermark file, which records how many batches of the log are durable. At startup the file reveals
- * batches that LevelDB has lost. The file lags a little behind the log, and is never ahead of it. It is updated after
- * every second large batch, before the next batch begins, and also after a short idle time (`WATERMARK_IDLE_DELAY_MS`).
+ * Updates the watermark file, which records how many batches of the log are durable. At startup the file
+ * reveals batches that LevelDB has lost. The file lags a little behind the log, and is never ahead of it. It
+ * is updated after every second large batch, before the next batch begins, and also after a short idle time
+ * (`WATERMARK_IDLE_DELAY_MS`).
  *
  *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  idle
  *   watermark                     └─ N+1 ─┐                    └─ N+3 ─┐            ······─ N+4 ─
  *
- * For small batches, such as those of a client that sends one request after another, the watermark is updated after
- * every eighth batch. Each update costs a sync; in return it limits how much data could be lost unnoticed.
+ * For small batches, such as those of a client that sends one request after another, the watermark is updated
+ * after every eighth batch. Each update costs a sync; in return it limits how much data could be lost
+ * unnoticed.
  *
- * Acknowledgements never wait for the watermark, but a new batch waits if too many earlier batches are unrecorded. The
- * watermark is lowered before a truncation. Otherwise the truncated entries would look like lost data after a crash.
+ * Acknowledgements never wait for the watermark, but a new batch waits if too many earlier batches are
+ * unrecorded. The watermark is lowered before a truncation. Otherwise the truncated entries would look like
+ * lost data after a crash.
  */
 import assert from 'node:assert/strict';
 
@@ -19,16 +22,16 @@ import type { FileEngine } from '../contract/interfaces.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 
 /**
- * Once the log has been idle for this many milliseconds, the watermark file is updated with the latest count of durable
- * batches.
+ * Once the log has been idle for this many milliseconds, the watermark file is updated with the latest count
+ * of durable batches.
  */
 export const WATERMARK_IDLE_DELAY_MS = 10;
 
 /**
- * The maximum lag of the watermark file (the count of durable batches) behind the log, in points. Each batch that is
- * missing from the file counts 1 point if it is small, and `LARGE_BATCH_POINTS` points otherwise. At this limit, the
- * next batch waits until the file is updated. So the file misses at most two large batches, or seven small batches plus
- * one of any size.
+ * The maximum lag of the watermark file (the count of durable batches) behind the log, in points. Each batch
+ * that is missing from the file counts 1 point if it is small, and `LARGE_BATCH_POINTS` points otherwise. At
+ * this limit, the next batch waits until the file is updated. So the file misses at most two large batches,
+ * or seven small batches plus one of any size.
  */
 const MAX_UNRECORDED_POINTS = 8;
 const LARGE_BATCH_POINTS = MAX_UNRECORDED_POINTS - 1;
@@ -38,11 +41,17 @@ export interface DurableBatch {
   /** The number of batches written since the directory was created, including this batch. */
   readonly writes: number;
   readonly end: ChainPoint;
-  /** True if the batch has few bytes, no new term or vote, and no truncation. Such batches are recorded less often. */
+  /**
+   * True if the batch has few bytes, no new term or vote, and no truncation. Such batches are recorded less
+   * often.
+   */
   readonly isSmall: boolean;
 }
 
-/** Calls `fn` once, after about `delayMs`, unless the returned function is called first. The caller provides the clock. */
+/**
+ * Calls `fn` once, after about `delayMs`, unless the returned function is called first. The caller provides
+ * the clock.
+ */
 export type ScheduleTimer = (delayMs: number, fn: () => void) => () => void;
 
 export interface WatermarkOptions {
@@ -51,8 +60,8 @@ export interface WatermarkOptions {
   /** The write count and log end that the watermark file currently stores. */
   readonly written: Watermark;
   /**
-   * Called when writing the watermark file fails, before any waiting callback runs. The log must treat this failure
-   * like a failed write of its own.
+   * Called when writing the watermark file fails, before any waiting callback runs. The log must treat this
+   * failure like a failed write of its own.
    */
   readonly onFailure: (error: Error) => void;
 }
@@ -67,8 +76,8 @@ export class DurableWatermark {
   /** The log's durable write count and end, which the next watermark update will record. */
   #durable: Pick<Watermark, 'writes' | 'end'>;
   /**
-   * How far the file lags behind the log. Each unrecorded batch adds 1 if it is small, and `LARGE_BATCH_POINTS`
-   * otherwise.
+   * How far the file lags behind the log. Each unrecorded batch adds 1 if it is small, and
+   * `LARGE_BATCH_POINTS` otherwise.
    */
   #unrecorded = 0;
   #afterWriting: (() => void) | null = null;
@@ -84,14 +93,14 @@ export class DurableWatermark {
   }
 
   /**
-   * Calls `start` when the next batch may be written. That is immediately, unless too many earlier batches are not yet
-   * recorded in the watermark file.
+   * Calls `start` when the next batch may be written. That is immediately, unless too many earlier batches
+   * are not yet recorded in the watermark file.
    */
   whenBatchAllowed(start: () => void): void {
     if (this.#unrecorded < MAX_UNRECORDED_POINTS) return start();
     this.#afterPendingWrite(() => {
-      // The update of the watermark file has finished, but it omits batches that became durable while it ran. If too
-      // many batches are still unrecorded, update the file again before the next batch starts.
+      // The update of the watermark file has finished, but it omits batches that became durable while it ran.
+      // If too many batches are still unrecorded, update the file again before the next batch starts.
       if (this.#unrecorded < MAX_UNRECORDED_POINTS || this.#stopped) start();
       else this.#writeWatermarkFile(start);
     });
@@ -106,8 +115,8 @@ export class DurableWatermark {
   }
 
   /**
-   * Lowers the log end recorded in the watermark file to `end`, and calls `done` when that is durable. Call this before
-   * a truncation, so that the truncated entries do not look like lost data after a crash.
+   * Lowers the log end recorded in the watermark file to `end`, and calls `done` when that is durable. Call
+   * this before a truncation, so that the truncated entries do not look like lost data after a crash.
    */
   lowerBeforeTruncation(end: ChainPoint, done: () => void): void {
     this.#durable = { writes: this.#durable.writes, end };
@@ -168,8 +177,8 @@ export class DurableWatermark {
       this.#afterWriting = null;
       done();
       after?.();
-      // Batches that became durable during this update are not in the watermark file yet. Restart the idle timer, so
-      // that they are recorded even if no further batch is written.
+      // Batches that became durable during this update are not in the watermark file yet. Restart the idle
+      // timer, so that they are recorded even if no further batch is written.
       if (this.#unrecorded > 0) this.#scheduleIdleSync();
     });
   }

@@ -1,6 +1,6 @@
 /**
- * Reads as much of a log as possible, continuing past corruption. This file does not decide whether a node could start with
- * the log; recovery-checks.ts does.
+ * Reads as much of a log as possible, continuing past corruption. This file does not decide whether a node
+ * could start with the log; recovery-checks.ts does.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -47,8 +47,8 @@ function corruptionItem(index: LogIndex, what: string): LogWalkItem {
 }
 
 /**
- * Decodes a stored block of log entries into entries and corruption reports. `before` is where the previous block ended, or
- * null if that is unknown.
+ * Decodes a stored block of log entries into entries and corruption reports. `before` is where the previous
+ * block ended, or null if that is unknown.
  */
 function decodeBlockToItems(
   { key, value }: EngineRecord,

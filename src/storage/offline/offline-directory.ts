@@ -1,6 +1,6 @@
 /**
- * Opens the data directory of a stopped node read-only. Any writes that opening the log would make are kept in memory.
- * The directory stays locked while it is open, so that no node can change it.
+ * Opens the data directory of a stopped node read-only. Any writes that opening the log would make are kept
+ * in memory. The directory stays locked while it is open, so that no node can change it.
  */
 import path from 'node:path';
 import { callbackify } from 'node:util';
@@ -43,8 +43,8 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   }
 
   /**
-   * Always reports that the log has records, even if it is empty. If the directory's identity file is missing, the
-   * caller then reports corruption instead of treating the directory as new.
+   * Always reports that the log has records, even if it is empty. If the directory's identity file is
+   * missing, the caller then reports corruption instead of treating the directory as new.
    */
   inspectLog(): Promise<LogDirectoryStatus> {
     return Promise.resolve({ kind: 'records' });
@@ -68,7 +68,9 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
     return new OfflineEngine(await this.#loadDatabaseContents());
   }
 
-  /** Returns all corruption found in the log's LevelDB files. File names are relative to the data directory. */
+  /**
+   * Returns all corruption found in the log's LevelDB files. File names are relative to the data directory.
+   */
   async findLogCorruption(): Promise<readonly FileCorruption[]> {
     const { corruptions } = await this.#loadDatabaseContents();
     return corruptions.map((corruption) => ({ ...corruption, file: `${LOG_DIRECTORY}/${corruption.file}` }));
@@ -92,7 +94,9 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   }
 }
 
-/** An in-memory overlay for the files of a directory: reads fall through to the disk, writes never reach it. */
+/**
+ * An in-memory overlay for the files of a directory: reads fall through to the disk, writes never reach it.
+ */
 class OverlayFiles implements FileEngine {
   readonly #files: Pick<FileEngine, 'read' | 'readPart'>;
   /** The content of each file that was written; null for a file that was removed. */

@@ -6,8 +6,9 @@ import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
 import { type DatabaseContents, toLatin1 } from '../level-files/read-database.ts';
 
 /**
- * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the surplus
- * and the next call reads it again. That waste is acceptable, because only offline tools use this class.
+ * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the
+ * surplus and the next call reads it again. That waste is acceptable, because only offline tools use this
+ * class.
  */
 const PAGE_RECORDS = 128;
 
@@ -49,8 +50,8 @@ export class OfflineEngine implements KeyValueEngine {
     for (const text of keys.slice(0, limit)) {
       records.push({ key: fromLatin1(text), value: this.#written.get(text) ?? (await this.#read(text)) });
     }
-    // Yield to the event loop, so that a signal can interrupt a long scan. Cached records need no I/O, so reading them
-    // would never yield.
+    // Yield to the event loop, so that a signal can interrupt a long scan. Cached records need no I/O, so
+    // reading them would never yield.
     return await new Promise((resolve) => {
       setImmediate(() => resolve(records));
     });

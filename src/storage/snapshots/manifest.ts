@@ -1,5 +1,6 @@
 /**
- * Encodes and validates snapshot manifests, which are JSON with a checksum. Also defines the names of snapshot files.
+ * Encodes and validates snapshot manifests, which are JSON with a checksum. Also defines the names of
+ * snapshot files.
  */
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
@@ -15,7 +16,8 @@ export const SNAPSHOT_VERSION = 3;
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
 /**
- * Matches a snapshot's data file and manifest file, and their temporary `.new` files, which a crash may leave behind.
+ * Matches a snapshot's data file and manifest file, and their temporary `.new` files, which a crash may leave
+ * behind.
  */
 const FILE = /^snapshots\/(\d{1,16}-[0-9a-f]{8})(?:\.manifest)?(?:\.new)?$/u;
 
@@ -48,14 +50,17 @@ export function snapshotIdFromFileName(name: string): string | null {
   return FILE.exec(name)?.[1] ?? null;
 }
 
-/** Whether `id` is a valid snapshot id. Ids must be checked: they become file names and may come from another node. */
+/**
+ * Whether `id` is a valid snapshot id. Ids must be checked: they become file names and may come from another
+ * node.
+ */
 export function isSnapshotId(id: string): boolean {
   return ID.test(id);
 }
 
 /**
- * Whether two snapshots end at the same log entry, and so contain the same state. Comparing the whole ids would not
- * work, because each node gives its snapshots its own ids.
+ * Whether two snapshots end at the same log entry, and so contain the same state. Comparing the whole ids
+ * would not work, because each node gives its snapshots its own ids.
  */
 export function haveSameLastIndex(id: string, other: string): boolean {
   return snapshotLastIndex(id) === snapshotLastIndex(other);
@@ -82,7 +87,10 @@ export function decodeManifest(
   return isManifest(manifest, chunkBytes) ? manifest : null;
 }
 
-/** Whether `value` is a valid manifest: every field exists, has the right type and is consistent with the others. */
+/**
+ * Whether `value` is a valid manifest: every field exists, has the right type and is consistent with the
+ * others.
+ */
 export function isManifest(value: unknown, chunkBytes: number): value is SnapshotManifest {
   if (!v.is(manifestSchema, value)) return false;
   const { id, last, bytes, chunks } = value;

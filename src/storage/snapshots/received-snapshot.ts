@@ -1,4 +1,6 @@
-/** A snapshot that this node fetches from another node. Its manifest is known before its first byte arrives. */
+/**
+ * A snapshot that this node fetches from another node. Its manifest is known before its first byte arrives.
+ */
 import assert from 'node:assert/strict';
 
 import { QuorateError } from '../../wire/errors.ts';

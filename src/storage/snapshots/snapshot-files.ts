@@ -1,6 +1,6 @@
 /**
- * Stores the snapshots of one data directory. A snapshot has a data file and a manifest file, and is valid only while
- * its manifest exists. Each step is durable before the next step begins:
+ * Stores the snapshots of one data directory. A snapshot has a data file and a manifest file, and is valid
+ * only while its manifest exists. Each step is durable before the next step begins:
  *
  *   create   the data, chunk by chunk, then the manifest
  *   delete   the manifest, then the data
@@ -57,8 +57,8 @@ export class SnapshotFiles implements SnapshotStore {
   /** The id of the snapshot that this node is making. */
   #creatingId: string | null = null;
   /**
-   * The snapshot that this node is receiving from a peer. Each transfer gets a new object, even for the same id. An
-   * abandoned transfer that finishes late compares the objects, and so leaves a newer transfer alone.
+   * The snapshot that this node is receiving from a peer. Each transfer gets a new object, even for the same
+   * id. An abandoned transfer that finishes late compares the objects, and so leaves a newer transfer alone.
    */
   #receiving: { readonly id: string } | null = null;
   #deleting: Promise<void> = Promise.resolve();
@@ -91,9 +91,9 @@ export class SnapshotFiles implements SnapshotStore {
   /**
    * Loads the existing snapshots. Only the first call has an effect.
    *
-   * If the data directory had no snapshots when it was first listed, this method skips the search. That listing may be
-   * outdated, because it was made before the directory was locked. Set `isNeeded` to search anyway when a snapshot must
-   * exist, that is, when the log has been compacted.
+   * If the data directory had no snapshots when it was first listed, this method skips the search. That
+   * listing may be outdated, because it was made before the directory was locked. Set `isNeeded` to search
+   * anyway when a snapshot must exist, that is, when the log has been compacted.
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
@@ -111,8 +111,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Removes a corrupt snapshot from `manifests`. Its files stay on disk, so that this node can reuse the intact chunks
-   * if it fetches the same snapshot from a peer.
+   * Removes a corrupt snapshot from `manifests`. Its files stay on disk, so that this node can reuse the
+   * intact chunks if it fetches the same snapshot from a peer.
    */
   markCorrupt(manifest: SnapshotManifest): void {
     this.#hasLostSnapshot = true;
@@ -120,7 +120,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Removes from `manifests` the snapshots that end before `base`, the log's last compacted index. Keeps their files.
+   * Removes from `manifests` the snapshots that end before `base`, the log's last compacted index. Keeps
+   * their files.
    */
   forgetSnapshotsBefore(base: LogIndex): void {
     this.#manifests = this.#manifests.filter(({ last }) => last.index >= base);
@@ -214,8 +215,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Deletes the files of the snapshots whose id satisfies `shouldDelete`. The predicate is evaluated again just before
-   * each file is deleted. Calls are serialized.
+   * Deletes the files of the snapshots whose id satisfies `shouldDelete`. The predicate is evaluated again
+   * just before each file is deleted. Calls are serialized.
    */
   async #enqueueDeletion(shouldDelete: (id: string) => boolean): Promise<void> {
     const deleting = this.#deleting.then(() => this.#deleteMatchingFiles(shouldDelete));
@@ -225,8 +226,8 @@ export class SnapshotFiles implements SnapshotStore {
 
   async #deleteMatchingFiles(shouldDelete: (id: string) => boolean): Promise<void> {
     const names = (await this.#options.directory.list()) ?? [];
-    // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then never leaves
-    // a manifest without data.
+    // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then
+    // never leaves a manifest without data.
     for (const name of names.toSorted().toReversed()) {
       const id = snapshotIdFromFileName(name);
       if (id === null || !shouldDelete(id)) continue;
@@ -240,8 +241,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Whether the snapshot must not be deleted, because it is being written or is listed in `manifests`. Checking
-   * `manifests` protects a snapshot that was completed after its deletion had been queued.
+   * Whether the snapshot must not be deleted, because it is being written or is listed in `manifests`.
+   * Checking `manifests` protects a snapshot that was completed after its deletion had been queued.
    */
   #isInUse(id: string): boolean {
     return (

@@ -11,7 +11,8 @@ export class TrackedFiles implements FileEngine {
   }
 
   /**
-   * Resolves as soon as no read or write is in progress. A new operation may have started by the time the caller runs.
+   * Resolves as soon as no read or write is in progress. A new operation may have started by the time the
+   * caller runs.
    */
   async idle(): Promise<void> {
     if (this.#inFlight === 0) return;

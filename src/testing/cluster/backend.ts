@@ -26,7 +26,9 @@ export interface Backend<M extends Member> {
   readonly members: readonly M[];
   /** The pause between two rounds of questions to the nodes. */
   readonly pollIntervalMs: number;
-  /** Bootstraps the cluster. Returns false if the nodes are still starting, so that the call must be repeated. */
+  /**
+   * Bootstraps the cluster. Returns false if the nodes are still starting, so that the call must be repeated.
+   */
   found(): Promise<boolean>;
   /** Sets all links between the nodes. They stay so through restarts. */
   setLinks(hears: Reachability): Promise<void>;

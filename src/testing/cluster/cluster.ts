@@ -9,7 +9,10 @@ import type { Backend, Member, NodeState, Reachability } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
 
-/** An election takes less than a second. The limit is far higher, because tests often run on overloaded machines. */
+/**
+ * An election takes less than a second. The limit is far higher, because tests often run on overloaded
+ * machines.
+ */
 const ELECTION_LIMIT_MS = 30_000;
 
 export class Cluster<M extends Member> {
@@ -58,7 +61,10 @@ export class Cluster<M extends Member> {
     };
   }
 
-  /** Returns a public method that rejects nodes and options. It declares no parameter, since test runners inspect those. */
+  /**
+   * Returns a public method that rejects nodes and options. It declares no parameter, since test runners
+   * inspect those.
+   */
   #clusterMethod<T>(call: () => Promise<T>): typeof call {
     const nodes = new Set<unknown>([...this.#nodes.values()].flatMap((node) => [node, node.id]));
     return async function () {
@@ -70,7 +76,10 @@ export class Cluster<M extends Member> {
     };
   }
 
-  /** Rejects if a node has failed by itself, so that a silent cluster does not hide the cause of a failed test. */
+  /**
+   * Rejects if a node has failed by itself, so that a silent cluster does not hide the cause of a failed
+   * test.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#closeAfterCalls();
     return this.#closing;
@@ -82,7 +91,9 @@ export class Cluster<M extends Member> {
     this.#throwIfFailed();
   }
 
-  /** Runs a call after the earlier ones, so that a node is never started twice, or started during the close. */
+  /**
+   * Runs a call after the earlier ones, so that a node is never started twice, or started during the close.
+   */
   #inTurn<T>(call: () => Promise<T>): Promise<T> {
     const result = this.#lastCall.then(() => {
       this.#throwIfUnusable();
@@ -115,7 +126,10 @@ export class Cluster<M extends Member> {
     return groupOf(to) === groupOf(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to);
   };
 
-  /** The nodes that can lead. Each is connected in both directions with a majority of running nodes, itself included. */
+  /**
+   * The nodes that can lead. Each is connected in both directions with a majority of running nodes, itself
+   * included.
+   */
   get #candidates(): readonly { readonly candidate: M; readonly majority: readonly M[] }[] {
     const running = this.#inState('running');
     return running
@@ -130,7 +144,9 @@ export class Cluster<M extends Member> {
     return this.#members.filter((member) => member.state === state);
   }
 
-  /** Waits until all nodes of a majority are ready and follow one of them. An isolated leader does not count. */
+  /**
+   * Waits until all nodes of a majority are ready and follow one of them. An isolated leader does not count.
+   */
   async #leader(): Promise<M> {
     this.#throwIfFailed();
     const candidates = this.#candidates;

@@ -17,12 +17,13 @@ export const RESERVED_SETTINGS = [
 ] as const;
 
 /**
- * The node settings that a test can change. The cluster manages node names, directories and addresses itself, and does
- * not use TLS. The defaults are those of a real node, with these exceptions:
+ * The node settings that a test can change. The cluster manages node names, directories and addresses itself,
+ * and does not use TLS. The defaults are those of a real node, with these exceptions:
  *
  * - `logLevel` is `'silent'`.
  * - `diskReserveBytes` is 0.
- * - `allowedOrigins` contains `http://localhost` and `http://localhost:3000`, the origins of jsdom in Jest and Vitest.
+ * - `allowedOrigins` contains `http://localhost` and `http://localhost:3000`, the origins of jsdom in Jest
+ *   and Vitest.
  *
  * @interface
  */
@@ -55,9 +56,9 @@ export interface TestNode {
 /**
  * A running test cluster, with methods that inject faults. Calls take effect one at a time, in order.
  *
- * A call rejects with `INVALID_ARGUMENT` for an unknown node or an extra argument, and with `CLOSED` after `close`. A
- * call that waits for a leader rejects with `TIMEOUT` after 30 seconds. If a node fails unexpectedly, for example on a
- * full disk, the next call and `close` reject with its error.
+ * A call rejects with `INVALID_ARGUMENT` for an unknown node or an extra argument, and with `CLOSED` after
+ * `close`. A call that waits for a leader rejects with `TIMEOUT` after 30 seconds. If a node fails
+ * unexpectedly, for example on a full disk, the next call and `close` reject with its error.
  */
 export interface TestCluster extends AsyncDisposable {
   /** The URL for `connect`, with the addresses of all nodes. It stays the same through kills and restarts. */
@@ -80,21 +81,23 @@ export interface TestCluster extends AsyncDisposable {
    */
   killLeader(): Promise<TestNode>;
   /**
-   * Simulates a crash: stops a node without transferring leadership or notifying its clients. The node keeps its data.
+   * Simulates a crash: stops a node without transferring leadership or notifying its clients. The node keeps
+   * its data.
    *
    * @param node - One of `cluster.nodes`, or its ID.
    */
   kill(node: TestNode | string): Promise<void>;
   /**
-   * Restarts a node with its data, killing it first if it is running. If the cluster has a quorum, the call also waits
-   * for a leader.
+   * Restarts a node with its data, killing it first if it is running. If the cluster has a quorum, the call
+   * also waits for a leader.
    *
    * @param node - One of `cluster.nodes`, or its ID.
    */
   restart(node: TestNode | string): Promise<void>;
   /**
-   * Creates a network partition between some nodes and the rest, replacing any earlier partition. Clients can still
-   * reach every node. To test a client on the minority side, connect it to `node.url` with `discover: false`.
+   * Creates a network partition between some nodes and the rest, replacing any earlier partition. Clients can
+   * still reach every node. To test a client on the minority side, connect it to `node.url` with
+   * `discover: false`.
    *
    * @param nodes - The node or nodes to isolate. The default is the leader.
    * @returns The isolated nodes.
@@ -104,8 +107,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   partition(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<readonly TestNode[]>;
   /**
-   * Isolates each group from all other nodes. The remaining nodes form one more group. `partition('n1', 'n2')` also
-   * separates n1 from n2, whereas `partition(['n1', 'n2'])` does not.
+   * Isolates each group from all other nodes. The remaining nodes form one more group.
+   * `partition('n1', 'n2')` also separates n1 from n2, whereas `partition(['n1', 'n2'])` does not.
    *
    * @param groups - Each group is a node or a list of nodes.
    * @returns The nodes of all given groups.
@@ -139,16 +142,16 @@ export interface ContainerClusterOptions {
 }
 
 /**
- * A test cluster in Docker containers. Its network faults drop packets, so connections hang instead of closing. `heal`
- * also restores cut links, reconnects isolated clients and resumes paused nodes.
+ * A test cluster in Docker containers. Its network faults drop packets, so connections hang instead of
+ * closing. `heal` also restores cut links, reconnects isolated clients and resumes paused nodes.
  *
- * Calls behave as described for {@link TestCluster}. An unexpected node failure is reported as `UNAVAILABLE`, with the
- * node's last log lines.
+ * Calls behave as described for {@link TestCluster}. An unexpected node failure is reported as `UNAVAILABLE`,
+ * with the node's last log lines.
  */
 export interface ContainerCluster extends TestCluster {
   /**
-   * Drops the packets that one node sends to another. Packets in the opposite direction still arrive, but TCP stalls
-   * there too because it receives no acknowledgments.
+   * Drops the packets that one node sends to another. Packets in the opposite direction still arrive, but TCP
+   * stalls there too because it receives no acknowledgments.
    *
    * @param from - The sending node, or its ID.
    * @param to - The receiving node, or its ID.
@@ -156,10 +159,11 @@ export interface ContainerCluster extends TestCluster {
    */
   cutLink(from: TestNode | string, to: TestNode | string): Promise<void>;
   /**
-   * Drops the packets between some nodes and all of their clients. The nodes can still reach each other, and `leader`
-   * keeps working. Each call replaces the previous one.
+   * Drops the packets between some nodes and all of their clients. The nodes can still reach each other, and
+   * `leader` keeps working. Each call replaces the previous one.
    *
-   * @param nodes - The node or nodes to make unreachable. The default is all nodes, and an empty list clears the fault.
+   * @param nodes - The node or nodes to make unreachable. The default is all nodes, and an empty list clears
+   *   the fault.
    */
   isolateClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;
   /**

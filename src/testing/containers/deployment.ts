@@ -1,4 +1,7 @@
-/** The network, hosts and images of one cluster. `startContainerCluster` and the fault matrix run their nodes on it. */
+/**
+ * The network, hosts and images of one cluster. `startContainerCluster` and the fault matrix run their nodes
+ * on it.
+ */
 import { settleAll } from '../cluster/settle-all.ts';
 import { Engine } from './engine.ts';
 import { ensureBaseImage, ensureNodeImage, pullImage } from './images.ts';
@@ -51,7 +54,9 @@ export class Deployment {
     }
   }
 
-  /** Returns the node `id` on this host, without starting it. `args` are further arguments of `quorate start`. */
+  /**
+   * Returns the node `id` on this host, without starting it. `args` are further arguments of `quorate start`.
+   */
   newNode(id: string, pod: Pod, args: readonly string[], options: NodeContainerOptions): NodeContainer {
     const { engine } = this;
     const peers = [...new Map(this.pods).set(id, pod)]

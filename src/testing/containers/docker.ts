@@ -42,7 +42,8 @@ export async function removeScope(docker: Docker, scope: string): Promise<number
   await settleAll(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   const networks = await docker.listNetworks({ filters });
   await settleAll(networks.map(({ Id }) => docker.getNetwork(Id).remove()));
-  // By name: if a container is created after its volume was removed, the engine makes the volume again without a label.
+  // By name: if a container is created after its volume was removed, the engine makes the volume again
+  // without a label.
   const volumes = (await docker.listVolumes({ filters: { name: [scope] } })).Volumes ?? [];
   await settleAll(volumes.map(({ Name }) => docker.getVolume(Name).remove()));
   return containers.length + networks.length + volumes.length;

@@ -1,4 +1,7 @@
-/** The Docker Engine as one cluster uses it. What is created here is removed by `close`, or when this process exits. */
+/**
+ * The Docker Engine as one cluster uses it. What is created here is removed by `close`, or when this process
+ * exits.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -25,7 +28,10 @@ export class Engine {
   readonly library: DockerConnection['library'];
   readonly client: DockerConnection['client'];
   readonly docker: Docker;
-  /** The address of published ports. It is 127.0.0.1, unless the engine is remote or this process is in a container. */
+  /**
+   * The address of published ports. It is 127.0.0.1, unless the engine is remote or this process is in a
+   * container.
+   */
   readonly host: string;
   readonly #reaper: ChildProcess;
   readonly #reaperEnded: Promise<unknown>;

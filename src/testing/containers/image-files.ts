@@ -15,7 +15,10 @@ export type ImageFiles = readonly (readonly [target: string, source: string])[];
 /** Types, documents and C++ sources are most of the files of a package, and a node does not load them. */
 const LOADED = /\.(?:[cm]?js|json|node|html|css|svg)$/u;
 
-/** Returns this package and its dependencies, below /app. The only native module, LevelDB, has builds for all platforms. */
+/**
+ * Returns this package and its dependencies, below /app. The only native module, LevelDB, has builds for all
+ * platforms.
+ */
 export function packageFiles(): ImageFiles {
   const root = fileURLToPath(new URL('..', CODE_DIRECTORY));
   return [
@@ -25,7 +28,9 @@ export function packageFiles(): ImageFiles {
   ];
 }
 
-/** Puts each dependency below the package that needs it, which is right for the layouts of npm and of pnpm. */
+/**
+ * Puts each dependency below the package that needs it, which is right for the layouts of npm and of pnpm.
+ */
 function dependencyFiles(target: string, dir: string, dependents: readonly string[]): ImageFiles {
   const manifest = path.join(dir, 'package.json');
   const { dependencies = {} }: { dependencies?: object } = JSON.parse(readFileSync(manifest, 'utf8'));

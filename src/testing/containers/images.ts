@@ -20,14 +20,18 @@ import { NODE_UID } from './node-command.ts';
 
 /** The base of cluster/Dockerfile. */
 const OFFICIAL_TAG = '24-bookworm-slim';
-/** A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate. */
+/**
+ * A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate.
+ */
 const TOOLS = { nft: 'nftables', ss: 'iproute2', fallocate: 'util-linux' };
 const HASH_CHARS = 16;
 const PROGRESS_INTERVAL_MS = 5_000;
 /** The node's user owns the files, because their modes depend on the umask of this process. */
 const COPY_FILES = `COPY --chown=${NODE_UID}:${NODE_UID} root /`;
 
-/** Returns the name of the base image. Rejects with RESOURCE_UNAVAILABLE if neither way to make it is open. */
+/**
+ * Returns the name of the base image. Rejects with RESOURCE_UNAVAILABLE if neither way to make it is open.
+ */
 export async function ensureBaseImage(engine: Engine): Promise<string> {
   const tools = Object.keys(TOOLS).flatMap((name) => {
     const file = findProgram(name);
@@ -66,7 +70,10 @@ export async function ensureNodeImage(engine: Engine, base: string): Promise<str
   return await build(engine, image, steps, files);
 }
 
-/** Pulls an image unless the engine has it. Returns its name, to which testcontainers may have added a registry. */
+/**
+ * Pulls an image unless the engine has it. Returns its name, to which testcontainers may have added a
+ * registry.
+ */
 export async function pullImage(engine: Engine, image: string): Promise<string> {
   const name = engine.library.ImageName.fromString(image);
   if ((await imageId(engine, name.string)) !== null) return name.string;
@@ -97,7 +104,10 @@ async function imageId({ docker }: Engine, image: string): Promise<string | null
     );
 }
 
-/** The files are in the directory `root` of the context. The builder of testcontainers would not say why a build failed. */
+/**
+ * The files are in the directory `root` of the context. The builder of testcontainers would not say why a
+ * build failed.
+ */
 async function build(
   engine: Engine,
   image: string,

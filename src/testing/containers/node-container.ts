@@ -1,4 +1,6 @@
-/** One node. Each start is a new container in the namespace of the node's host. Also counts the node's faults. */
+/**
+ * One node. Each start is a new container in the namespace of the node's host. Also counts the node's faults.
+ */
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { GenericContainer } from 'testcontainers';
@@ -36,7 +38,10 @@ interface Life {
 
 const READY = /"event":"ready"/u;
 const MAX_LOG_LINES = 4_000;
-/** With many clusters on one machine, nodes start slowly. If a node exits instead, that is reported immediately. */
+/**
+ * With many clusters on one machine, nodes start slowly. If a node exits instead, that is reported
+ * immediately.
+ */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_S = 15;
 const PAUSE_ATTEMPTS = 100;
@@ -99,8 +104,8 @@ export class NodeContainer {
   }
 
   /**
-   * If a thread is waiting for its disk, the engine gives up ("unable to freeze") and resumes the container. So this is
-   * repeated.
+   * If a thread is waiting for its disk, the engine gives up ("unable to freeze") and resumes the container.
+   * So this is repeated.
    */
   async pause(): Promise<void> {
     const { container } = this.#living();

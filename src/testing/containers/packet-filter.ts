@@ -1,6 +1,6 @@
 /**
- * Determines which packets a host receives, with rules of nftables in its network namespace. Each peer has its own set
- * of rules:
+ * Determines which packets a host receives, with rules of nftables in its network namespace. Each peer has
+ * its own set of rules:
  *
  *   condition   rule for packets from the peer
  *   pass        counted as passed
@@ -8,9 +8,9 @@
  *   lose 30     a random 30 % are counted as slowed and dropped, and TCP retransmits them; the others pass
  *   throttle    packets beyond the rate are counted as slowed and dropped, and TCP slows down; the others pass
  *
- * Counters are separate objects that are created once. They keep their values when the rules are replaced, but newer
- * kernels reset them if they are added again. All rules are replaced in one transaction, so no packet passes in
- * between.
+ * Counters are separate objects that are created once. They keep their values when the rules are replaced,
+ * but newer kernels reset them if they are added again. All rules are replaced in one transaction, so no
+ * packet passes in between.
  */
 import { CLIENT_PORT } from './node-command.ts';
 import type { Pod } from './pod.ts';
@@ -45,8 +45,8 @@ const TABLE = 'inet quorate';
 /** The name under which responses to clients are counted. */
 export const RESPONSES_COUNTER_NAME = 'responses';
 /**
- * The burst that a throttled link allows, in addition to the one second that the kernel always allows: a few full
- * frames.
+ * The burst that a throttled link allows, in addition to the one second that the kernel always allows: a few
+ * full frames.
  */
 export const BURST_BYTES = 16_384;
 

@@ -36,7 +36,10 @@ export class PacketNetwork {
   readonly #hosts: ReadonlyMap<string, Host>;
   /** The functions that cancel the next change of each flapping link. */
   readonly #flapping = new Set<() => void>();
-  /** Rules are changed one after the other, so that the last change wins. A failure is reported by the next change. */
+  /**
+   * Rules are changed one after the other, so that the last change wins. A failure is reported by the next
+   * change.
+   */
   #turn: Promise<void> = Promise.resolve();
 
   constructor(pods: ReadonlyMap<string, Pod>) {

@@ -1,6 +1,6 @@
 /**
- * The host of a node: a container with the network namespace and the volume, which stay when the node restarts. The
- * tools that inject faults run in it.
+ * The host of a node: a container with the network namespace and the volume, which stay when the node
+ * restarts. The tools that inject faults run in it.
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Engine, Mount } from './engine.ts';
@@ -25,8 +25,8 @@ export interface Pod {
   /** The address in the cluster's network. It does not change when the node restarts. */
   readonly address: string;
   /**
-   * The MAC address in that network. The filter identifies hosts by it, because address translation does not change
-   * it.
+   * The MAC address in that network. The filter identifies hosts by it, because address translation does not
+   * change it.
    */
   readonly mac: string;
   /** Runs a command of the base image in the host, as its root. */
@@ -50,8 +50,8 @@ export async function startPod(
   { mounts = [], volume = {} }: PodOptions,
 ): Promise<Pod> {
   await engine.createVolume(name, volume);
-  // Without a network alias, because testcontainers would then also join the default bridge, which bypasses the
-  // packet filter.
+  // Without a network alias, because testcontainers would then also join the default bridge, which bypasses
+  // the packet filter.
   const started = await engine
     .newContainer(image)
     .withName(name)

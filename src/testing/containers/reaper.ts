@@ -1,6 +1,7 @@
 /**
- * `node reaper.js SCOPE DIRECTORY` removes the containers, network, volumes and directory of a cluster when its standard input
- * ends, which happens however the cluster's process exits. It replaces Ryuk of testcontainers, whose image needs a registry.
+ * `node reaper.js SCOPE DIRECTORY` removes the containers, network, volumes and directory of a cluster when
+ * its standard input ends, which happens however the cluster's process exits. It replaces Ryuk of
+ * testcontainers, whose image needs a registry.
  */
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
@@ -10,7 +11,10 @@ import { sleep } from '../../base/wait.ts';
 import { connectToDocker, removeScope } from './docker.ts';
 
 const ROUND_MS = 250;
-/** The engine completes the requests of a dead client, so a container can appear after a round that found nothing. */
+/**
+ * The engine completes the requests of a dead client, so a container can appear after a round that found
+ * nothing.
+ */
 const EMPTY_ROUNDS = 8;
 /** Terminates this process if the engine keeps failing. */
 const MAX_ROUNDS = 120;

@@ -14,21 +14,22 @@ import { ContainerMember } from './member.ts';
 import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
 
 /**
- * Starts a cluster in Docker containers, and resolves when all nodes are ready. It requires a running Docker Engine and
- * the `testcontainers` package. The first call builds the images `quorate-test-base` and `quorate-test`, so give the
- * test a long timeout.
+ * Starts a cluster in Docker containers, and resolves when all nodes are ready. It requires a running Docker
+ * Engine and the `testcontainers` package. The first call builds the images `quorate-test-base` and
+ * `quorate-test`, so give the test a long timeout.
  *
- * Close the cluster with `await using` or `close()`. If this process exits first, a helper process removes the
- * containers, which have the label `dev.quorate.test`.
+ * Close the cluster with `await using` or `close()`. If this process exits first, a helper process removes
+ * the containers, which have the label `dev.quorate.test`.
  *
- * Each node has a sidecar container with `NET_ADMIN` for its packet filter. The nodes do not use TLS. Their ports are
- * published on 127.0.0.1, or on the engine's address if the engine is remote or the test runs in a container.
+ * Each node has a sidecar container with `NET_ADMIN` for its packet filter. The nodes do not use TLS. Their
+ * ports are published on 127.0.0.1, or on the engine's address if the engine is remote or the test runs in a
+ * container.
  *
  * @param options - The number of nodes, their settings and their image.
  * @throws
  * - `CONFIG_INVALID` if an option or setting is unknown or out of range.
- * - `RESOURCE_UNAVAILABLE` if Docker, `testcontainers` or the image is missing, or the containers cannot be started or
- *   reached.
+ * - `RESOURCE_UNAVAILABLE` if Docker, `testcontainers` or the image is missing, or the containers cannot be
+ *   started or reached.
  * - `TIMEOUT` if the nodes do not elect a leader within 30 seconds.
  */
 export async function startContainerCluster(

@@ -1,6 +1,7 @@
 /**
- * A port that forwards connections to a node. It solves two races for free ports: the nodes must know each other's
- * addresses before they start, and the address of a dead node must not go to another test before the restart.
+ * A port that forwards connections to a node. It solves two races for free ports: the nodes must know each
+ * other's addresses before they start, and the address of a dead node must not go to another test before the
+ * restart.
  */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';

@@ -14,11 +14,12 @@ import { settleAll } from '../cluster/settle-all.ts';
 import { LocalMember } from './member.ts';
 
 /**
- * Starts a cluster of real nodes in this process, and resolves when all are ready. The nodes use free ports and a
- * temporary directory, so clusters can run in parallel. A cluster keeps the process running until it is closed.
+ * Starts a cluster of real nodes in this process, and resolves when all are ready. The nodes use free ports
+ * and a temporary directory, so clusters can run in parallel. A cluster keeps the process running until it is
+ * closed.
  *
- * The nodes and the SDK use real time even if the test uses fake timers. The nodes share the test's event loop, so they
- * also pause at a breakpoint.
+ * The nodes and the SDK use real time even if the test uses fake timers. The nodes share the test's event
+ * loop, so they also pause at a breakpoint.
  *
  * @param options - The number of nodes and their settings.
  * @throws

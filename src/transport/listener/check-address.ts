@@ -6,7 +6,10 @@ import { isLoopback } from '../../wire/names/networks.ts';
 import { systemLookup } from '../sockets/system-lookup.ts';
 import { bindError } from './bind-error.ts';
 
-/** Rejects as `listen` would. If the port is one of `ownPorts`, which this process holds, only the host is tried. */
+/**
+ * Rejects as `listen` would. If the port is one of `ownPorts`, which this process holds, only the host is
+ * tried.
+ */
 export async function checkListenAddress(address: Endpoint, ownPorts: readonly number[]): Promise<void> {
   const port = ownPorts.includes(address.port) ? 0 : address.port;
   if (port === 0 && (isLoopback(address.host) || ['0.0.0.0', '::'].includes(address.host))) return;

@@ -1,7 +1,7 @@
 /**
- * Limits the number of connections on a port. At the limit, the port still accepts a new connection and evicts an old
- * one. Otherwise a few hundred idle connections from one address could lock out all other clients, including health
- * checks.
+ * Limits the number of connections on a port. At the limit, the port still accepts a new connection and
+ * evicts an old one. Otherwise a few hundred idle connections from one address could lock out all other
+ * clients, including health checks.
  */
 import type { Socket } from 'node:net';
 
@@ -22,12 +22,12 @@ export class ConnectionLimit {
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. `graceMs` is a grace period in which a connection can finish its handshake. If the
-   * connection that would be evicted is still in its grace period, the new connection is closed instead. Otherwise
-   * hundreds of clients that connect concurrently would keep evicting each other.
+   * `max` is the connection limit. `graceMs` is a grace period in which a connection can finish its
+   * handshake. If the connection that would be evicted is still in its grace period, the new connection is
+   * closed instead. Otherwise hundreds of clients that connect concurrently would keep evicting each other.
    *
-   * The grace period is ignored if the new connection comes from a network (IPv4 address or IPv6 /64) with fewer
-   * connections than the busiest network. So one network cannot lock out the others.
+   * The grace period is ignored if the new connection comes from a network (IPv4 address or IPv6 /64) with
+   * fewer connections than the busiest network. So one network cannot lock out the others.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, graceMs: number) {
     this.#max = max;
@@ -40,9 +40,9 @@ export class ConnectionLimit {
   }
 
   /**
-   * Registers a new connection. Returns null if the limit is not exceeded. Otherwise returns the connection that the
-   * caller must close. That is usually the oldest connection of the remote network with the most connections, but may
-   * be the new connection itself.
+   * Registers a new connection. Returns null if the limit is not exceeded. Otherwise returns the connection
+   * that the caller must close. That is usually the oldest connection of the remote network with the most
+   * connections, but may be the new connection itself.
    */
   add(socket: Socket): Socket | null {
     if (this.#connections.has(socket)) return null;

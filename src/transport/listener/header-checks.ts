@@ -1,8 +1,8 @@
 /**
- * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A request
- * with an `Origin` header is accepted only from the allowed origins, which prevents cross-site WebSocket hijacking. A
- * request with an unknown `Host` is rejected, which prevents DNS rebinding, unless the port exempts it. All functions
- * are pure.
+ * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A
+ * request with an `Origin` header is accepted only from the allowed origins, which prevents cross-site
+ * WebSocket hijacking. A request with an unknown `Host` is rejected, which prevents DNS rebinding, unless the
+ * port exempts it. All functions are pure.
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
@@ -12,25 +12,30 @@ import type { ErrorCode } from '../../wire/errors.ts';
 
 export interface HeaderRules {
   readonly subprotocol: string;
-  /** The accepted values of the `Origin` header, exactly as browsers send them: `https://console.example.org`. */
+  /**
+   * The accepted values of the `Origin` header, exactly as browsers send them: `https://console.example.org`.
+   */
   readonly allowedOrigins: readonly string[];
   /**
-   * The host names, without a port, that the `Host` header may contain. IP addresses and `localhost` are always
-   * allowed.
+   * The host names, without a port, that the `Host` header may contain. IP addresses and `localhost` are
+   * always allowed.
    */
   readonly allowedHosts: readonly string[];
   /**
-   * Returns true to allow a host name that is not in `allowedHosts`, such as a name in the node's certificate. `host`
-   * is in lower case.
+   * Returns true to allow a host name that is not in `allowedHosts`, such as a name in the node's
+   * certificate. `host` is in lower case.
    */
   readonly isOwnHost?: (host: string) => boolean;
   /**
-   * Returns true for a plain HTTP request that may have any `Host`, provided that it has no `Origin`. After DNS rebinding,
-   * a page can send a GET without that header and read the response, but a browser adds the header to every POST. So
-   * only POST requests and requests for public information may be exempted.
+   * Returns true for a plain HTTP request that may have any `Host`, provided that it has no `Origin`. After
+   * DNS rebinding, a page can send a GET without that header and read the response, but a browser adds the
+   * header to every POST. So only POST requests and requests for public information may be exempted.
    */
   readonly acceptsAnyHost?: (request: { readonly method: string; readonly url: string }) => boolean;
-  /** Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a WebSocket. */
+  /**
+   * Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a
+   * WebSocket.
+   */
   readonly mayRead?: (origin: string) => boolean;
   /** Whether a page was served by the cluster itself. It is accepted like one of `allowedOrigins`. */
   readonly isConsole?: (origin: string, host: string | undefined) => boolean;
@@ -68,8 +73,8 @@ export function checkUpgradeHeaders(headers: IncomingHttpHeaders, rules: HeaderR
 }
 
 /**
- * Rejects a request with several `Host` headers, because a proxy and the node might each use a different header (RFC
- * 9112, section 3.2).
+ * Rejects a request with several `Host` headers, because a proxy and the node might each use a different
+ * header (RFC 9112, section 3.2).
  */
 export function checkSingleHost(rawHeaders: readonly string[]): HttpRejection | null {
   const hosts = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
@@ -84,7 +89,8 @@ export function checkHostPresent(httpVersion: string, { host }: IncomingHttpHead
 }
 
 function checkHost(header: string | undefined, rules: HeaderRules): HttpRejection | null {
-  // Accept a request without `Host`, which HTTP/1.0 allows. Load balancers' health checks omit it; browsers never do.
+  // Accept a request without `Host`, which HTTP/1.0 allows. Load balancers' health checks omit it; browsers
+  // never do.
   if (header === undefined) return null;
   const host = hostOf(header);
   if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
@@ -98,7 +104,10 @@ function unknownNameRejection(message: string): HttpRejection {
   return { status: 403, code: 'INVALID_ARGUMENT', message, isUnknownName: true };
 }
 
-/** Quotes a header for a status line or a log. Returns null if it is missing, too long, or has unusual characters. */
+/**
+ * Quotes a header for a status line or a log. Returns null if it is missing, too long, or has unusual
+ * characters.
+ */
 function quote(header: string | null | undefined): string | null {
   return /^[\w.:/[\]-]{1,253}$/u.test(header ?? '') ? `"${header}"` : null;
 }
@@ -110,8 +119,8 @@ function allowsHost(rules: HeaderRules, host: string): boolean {
 }
 
 /**
- * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in lower case and without port or brackets.
- * Returns null if the header is malformed.
+ * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in lower case and without port or
+ * brackets. Returns null if the header is malformed.
  */
 function hostOf(header: string): string | null {
   const match = /^(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::\d{1,5})?$/iu.exec(header);
@@ -139,10 +148,10 @@ function checkOrigin(
 }
 
 /**
- * Rejects the requests that a browser sends when a page of another site embeds a URL of this node as an image, script
- * or frame. These requests have no `Origin` header, so the origin check misses them. Such a page cannot read the
- * responses. But it could make the node take snapshots repeatedly, or learn from load errors which keys exist. Ordinary
- * links to the node are allowed.
+ * Rejects the requests that a browser sends when a page of another site embeds a URL of this node as an
+ * image, script or frame. These requests have no `Origin` header, so the origin check misses them. Such a
+ * page cannot read the responses. But it could make the node take snapshots repeatedly, or learn from load
+ * errors which keys exist. Ordinary links to the node are allowed.
  */
 function checkCrossSiteEmbedding(headers: IncomingHttpHeaders): HttpRejection | null {
   const site = headers['sec-fetch-site'];

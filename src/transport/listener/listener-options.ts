@@ -16,34 +16,38 @@ export interface ListenerOptions extends HeaderRules {
   /** The maximum number of WebSocket connections. Further upgrade requests get HTTP status 503. */
   readonly maxConnections: number;
   /**
-   * Called with each new WebSocket, before any frame is read. The listener itself handles socket errors and the timeout
-   * for the first frame.
+   * Called with each new WebSocket, before any frame is read. The listener itself handles socket errors and
+   * the timeout for the first frame.
    */
   readonly onConnection: (socket: FrameSocket, request: IncomingMessage) => void;
   /** Handles plain HTTP requests. If it is absent, they are rejected with status 426 (Upgrade Required). */
   readonly onRequest?: (request: IncomingMessage, response: ServerResponse) => void;
   /**
-   * Takes ownership of a connection that speaks HTTP/2, and must eventually close it. If this handler is absent, such
-   * connections are refused with status 400.
+   * Takes ownership of a connection that speaks HTTP/2, and must eventually close it. If this handler is
+   * absent, such connections are refused with status 400.
    */
   readonly onHttp2?: (socket: Socket, calls: Http2AccessChecks) => void;
   /** The port's TLS keys and minimum version. If absent, the port is not encrypted. */
   readonly tls?: ListenerTls;
   /**
-   * An additional check, such as authentication, for requests that have passed `HeaderRules`. Returns the rejection,
-   * or null to accept the request.
+   * An additional check, such as authentication, for requests that have passed `HeaderRules`. Returns the
+   * rejection, or null to accept the request.
    */
   readonly reject?: (request: AnyRequest, wants: 'response' | 'webSocket') => HttpRejection | null;
-  /** Like `reject`, for a request or WebSocket that is still open at `recheckCredentials`. @default `reject` */
+  /**
+   * Like `reject`, for a request or WebSocket that is still open at `recheckCredentials`.
+   * @default `reject`
+   */
   readonly recheck?: (request: AnyRequest, wants: 'response' | 'webSocket') => HttpRejection | null;
   /**
-   * Returns a promise if `reject` cannot check the request immediately, such as one with a password. The promise must not
-   * be rejected. Not called for HTTP/2.
+   * Returns a promise if `reject` cannot check the request immediately, such as one with a password. The
+   * promise must not be rejected. Not called for HTTP/2.
    */
   readonly prepare?: (request: AnyRequest) => Promise<void> | null;
   /**
-   * Returns true for an HTTP/1.1 request that `reject` has accepted although it has no credentials, such as a health
-   * check. Its connection serves no further request, and does not take the place of a client with credentials.
+   * Returns true for an HTTP/1.1 request that `reject` has accepted although it has no credentials, such as a
+   * health check. Its connection serves no further request, and does not take the place of a client with
+   * credentials.
    */
   readonly isAnonymous?: (request: AnyRequest) => boolean;
   /** Called for each HTTP/1.1 request or WebSocket that is rejected for its `Host` or `Origin`. */
@@ -57,8 +61,8 @@ export interface Http2AccessChecks {
   /** Returns why the request is rejected, or null if it is accepted. Must be called for each request. */
   readonly checkRequest: (request: AnyRequest) => HttpRejection | null;
   /**
-   * Registers a long-running request. If the request's credentials stop being accepted, `end` is called to abort it.
-   * Returns a function that unregisters the request; call it when the request completes.
+   * Registers a long-running request. If the request's credentials stop being accepted, `end` is called to
+   * abort it. Returns a function that unregisters the request; call it when the request completes.
    */
   readonly track: (request: AnyRequest, end: () => void) => () => void;
 }
@@ -75,8 +79,8 @@ export interface ListenerTls {
 
 export interface ListenerLimits {
   /**
-   * The maximum number of connections that have not yet sent a request or a WebSocket frame. Beyond the limit, one of
-   * these connections is closed (connection-limit.ts).
+   * The maximum number of connections that have not yet sent a request or a WebSocket frame. Beyond the
+   * limit, one of these connections is closed (connection-limit.ts).
    */
   readonly maxPendingConnections: number;
   /**
@@ -85,8 +89,8 @@ export interface ListenerLimits {
    */
   readonly headersTimeoutMs: number;
   /**
-   * How long a TLS handshake may take. After a failed connection, Python's gRPC library does one step of the handshake
-   * every 5 s, so with a short timeout it would never connect again.
+   * How long a TLS handshake may take. After a failed connection, Python's gRPC library does one step of the
+   * handshake every 5 s, so with a short timeout it would never connect again.
    */
   readonly tlsHandshakeTimeoutMs: number;
   /** How long a whole request may take to arrive, even if its bytes keep coming. */
@@ -109,11 +113,11 @@ export const LISTENER_LIMITS: ListenerLimits = {
   tlsHandshakeTimeoutMs: 20_000,
   requestTimeoutMs: 300_000,
   bodyTimeoutMs: 5_000,
-  // The timeout for a client that stops reading is long on purpose. The kernel buffers several megabytes, so a client
-  // that reads 50 KB per second may appear to make no progress for minutes.
+  // The timeout for a client that stops reading is long on purpose. The kernel buffers several megabytes, so
+  // a client that reads 50 KB per second may appear to make no progress for minutes.
   responseTimeoutMs: 300_000,
-  // A load balancer must be the one that closes an idle connection, or it may send a request into a closing one. nginx
-  // and AWS keep idle connections for 60 s, Go for 90 s, and Caddy for 120 s.
+  // A load balancer must be the one that closes an idle connection, or it may send a request into a closing
+  // one. nginx and AWS keep idle connections for 60 s, Go for 90 s, and Caddy for 120 s.
   idleTimeoutMs: 130_000,
   anonymousTimeoutMs: 10_000,
   firstFrameTimeoutMs: 5_000,
@@ -134,7 +138,10 @@ export interface ListenerStats {
   readonly rejected: number;
   /** Requests that were not HTTP, too slow or too large. */
   readonly invalidRequests: number;
-  /** The number of frames that violated the WebSocket protocol or its limits. Such a frame closes its connection. */
+  /**
+   * The number of frames that violated the WebSocket protocol or its limits. Such a frame closes its
+   * connection.
+   */
   readonly invalidFrames: number;
   readonly firstFrameTimeouts: number;
 }

@@ -1,6 +1,7 @@
 /**
- * Serves HTTP requests and WebSocket connections on one TCP port. Each node has two listeners: one for clients and one
- * for other nodes. A listener limits the memory and file descriptors that unauthenticated clients can use.
+ * Serves HTTP requests and WebSocket connections on one TCP port. Each node has two listeners: one for
+ * clients and one for other nodes. A listener limits the memory and file descriptors that unauthenticated
+ * clients can use.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
@@ -40,8 +41,9 @@ import { SmallChunkGuard } from './small-chunk-guard.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * The grace period during which a new connection is protected from eviction on a full port (connection-limit.ts). It is
- * long enough for a TLS handshake while about a hundred other handshakes are in progress.
+ * The grace period during which a new connection is protected from eviction on a full port
+ * (connection-limit.ts). It is long enough for a TLS handshake while about a hundred other handshakes are in
+ * progress.
  */
 const EVICTION_GRACE_MS = 1_000;
 
@@ -75,7 +77,10 @@ export class Listener {
   readonly #chunkGuard: SmallChunkGuard;
   readonly #calls: OpenHttp2Requests;
   #address: Endpoint | null = null;
-  /** The file descriptors for connections that have sent something. WebSockets and HTTP connections share them. */
+  /**
+   * The file descriptors for connections that have sent something. WebSockets and HTTP connections share
+   * them.
+   */
   #maxEstablished = Number.POSITIVE_INFINITY;
   #maxWebSockets: number;
   #displaced = 0;
@@ -121,7 +126,8 @@ export class Listener {
     const options = {
       maxHeaderSize: maxHeaderBytes,
       headersTimeout: headersTimeoutMs,
-      // Limits the time for receiving a whole request. `#armBodyTimeout` aborts a request sooner if its body stalls.
+      // Limits the time for receiving a whole request. `#armBodyTimeout` aborts a request sooner if its body
+      // stalls.
       requestTimeout: requestTimeoutMs,
       keepAliveTimeout: this.#limits.idleTimeoutMs,
       // How often Node.js looks for requests that are too slow. The default is 30 s.
@@ -129,8 +135,8 @@ export class Listener {
       noDelay: true,
       // Node.js would reject such a request itself, and go on parsing the connection.
       requireHostHeader: false,
-      // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
-      // protocol; non-websocket-upgrade.ts handles those requests.
+      // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for
+      // every protocol; non-websocket-upgrade.ts handles those requests.
       shouldUpgradeCallback: isWebSocketUpgrade,
     };
     const server =
@@ -156,8 +162,8 @@ export class Listener {
           );
     server.timeout = this.#limits.responseTimeoutMs;
     server.on('connection', (socket: Socket) => {
-      // Register only new connections, which have received no data yet. After an upgrade request that is not for
-      // WebSocket, non-websocket-upgrade.ts emits `connection` again for the same socket.
+      // Register only new connections, which have received no data yet. After an upgrade request that is not
+      // for WebSocket, non-websocket-upgrade.ts emits `connection` again for the same socket.
       if (socket.bytesRead === 0) this.#onConnection(socket);
     });
     server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
@@ -188,14 +194,17 @@ export class Listener {
       throw new Error('the listener is bound but has no TCP address');
     }
     this.#address = { host: bound.address, port: bound.port };
-    // Once the port is open, server errors come from accept(2), for example when file descriptors run out. Such an
-    // error affects only one incoming connection, so count it and keep listening.
+    // Once the port is open, server errors come from accept(2), for example when file descriptors run out.
+    // Such an error affects only one incoming connection, so count it and keep listening.
     this.#server.removeAllListeners('error').on('error', () => {
       this.#rejected += 1;
     });
   }
 
-  /** Uses `keys` for new TLS connections, and closes the open connections whose credentials are no longer accepted. */
+  /**
+   * Uses `keys` for new TLS connections, and closes the open connections whose credentials are no longer
+   * accepted.
+   */
   updateTlsKeys(keys: TlsKeys): void {
     const { tls } = this.#options;
     if (tls !== undefined && 'setSecureContext' in this.#server) {
@@ -215,8 +224,9 @@ export class Listener {
   }
 
   /**
-   * Limits the file descriptors of all connections together, and closes the connections beyond that. Up to an eighth is
-   * kept for new connections and an eighth for HTTP, so that a port full of WebSockets still responds to health checks.
+   * Limits the file descriptors of all connections together, and closes the connections beyond that. Up to an
+   * eighth is kept for new connections and an eighth for HTTP, so that a port full of WebSockets still
+   * responds to health checks.
    */
   limitDescriptors(max: number): void {
     const eighth = Math.ceil(max / 8);
@@ -244,7 +254,10 @@ export class Listener {
     }
   }
 
-  /** The bound address, including the actual port number. Throws before `open`; remains available after `close`. */
+  /**
+   * The bound address, including the actual port number. Throws before `open`; remains available after
+   * `close`.
+   */
   get address(): Endpoint {
     if (this.#address === null) throw new Error('the listener is not open');
     return this.#address;
@@ -265,8 +278,8 @@ export class Listener {
   }
 
   /**
-   * Stops accepting connections and sends a close frame on every WebSocket. Destroys the connections that are still
-   * open after `timeoutMs`.
+   * Stops accepting connections and sends a close frame on every WebSocket. Destroys the connections that are
+   * still open after `timeoutMs`.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     this.#closing ??= this.#close(timeoutMs);
@@ -323,9 +336,9 @@ export class Listener {
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
     const before = this.#activeResponses.get(request.socket);
-    // If the previous response on this connection is fully written, wait for its `close` event before handling this
-    // request. Over TLS, the client's next request can arrive before that event. The listener would then consider the
-    // previous response unfinished, and reject the request as pipelined.
+    // If the previous response on this connection is fully written, wait for its `close` event before
+    // handling this request. Over TLS, the client's next request can arrive before that event. The listener
+    // would then consider the previous response unfinished, and reject the request as pipelined.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
       return afterResponse(request.socket, before, () => this.#onRequest(request, response));
@@ -400,8 +413,9 @@ export class Listener {
   }
 
   /**
-   * Rejects a pipelined request, that is, one sent before the previous response was complete. Responses are created
-   * immediately but sent in order, so a client that never reads could otherwise pile up hundreds of them in memory.
+   * Rejects a pipelined request, that is, one sent before the previous response was complete. Responses are
+   * created immediately but sent in order, so a client that never reads could otherwise pile up hundreds of
+   * them in memory.
    */
   #checkNotPipelined({ socket }: IncomingMessage): HttpRejection | null {
     if (!this.#activeResponses.has(socket)) return null;
@@ -410,7 +424,8 @@ export class Listener {
   }
 
   /**
-   * Rejects a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one.
+   * Rejects a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a
+   * large one.
    */
   #checkAnonymousChunkedBody(request: IncomingMessage): HttpRejection | null {
     if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
@@ -436,8 +451,8 @@ export class Listener {
       return;
     }
     this.#recordRejection(rejection);
-    // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page can read a
-    // close reason, but not the HTTP status of a rejected upgrade.
+    // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page
+    // can read a close reason, but not the HTTP status of a rejected upgrade.
     if (rejection.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
         this.#webSockets.rejectAfterUpgrade(webSocket, socket, rejection),
@@ -496,7 +511,8 @@ export class Listener {
   #onClientError(error: Error, socket: Duplex): void {
     // The connection closes after the response to its last request.
     if (this.#ending.has(socket) && isParseError(error) && !socket.readableEnded) return;
-    // Over TLS, HTTP/2 must be negotiated (RFC 9113, section 3.3). `detachFromHttpServer` would also end the TLS layer.
+    // Over TLS, HTTP/2 must be negotiated (RFC 9113, section 3.3). `detachFromHttpServer` would also end the
+    // TLS layer.
     const sent = this.#options.tls === undefined ? extractHttp2Preface(error) : null;
     if (this.#options.onHttp2 !== undefined && sent !== null && socket instanceof Socket) {
       detachFromHttpServer(socket, sent);

@@ -1,8 +1,8 @@
 /**
- * Handles requests that offer an upgrade to a protocol other than WebSocket, as the first request of Java's HTTP client
- * and of `curl --http2` does. A server may ignore such an offer and respond normally (RFC 9110, section 7.8). But
- * Node.js has already detached the connection from its HTTP server. So this module pushes the request back onto the
- * socket without the upgrade headers, and lets the HTTP server read it again.
+ * Handles requests that offer an upgrade to a protocol other than WebSocket, as the first request of Java's
+ * HTTP client and of `curl --http2` does. A server may ignore such an offer and respond normally (RFC 9110,
+ * section 7.8). But Node.js has already detached the connection from its HTTP server. So this module pushes
+ * the request back onto the socket without the upgrade headers, and lets the HTTP server read it again.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -15,8 +15,9 @@ export function isWebSocketUpgrade({ headers }: IncomingMessage): boolean {
 }
 
 /**
- * Calls `next` once `before`, the previous response on this connection, has been sent. Returning the connection to the
- * HTTP server any earlier would make the server lose track of that response and wait forever.
+ * Calls `next` once `before`, the previous response on this connection, has been sent. Returning the
+ * connection to the HTTP server any earlier would make the server lose track of that response and wait
+ * forever.
  */
 export function afterResponse(socket: Duplex, before: ServerResponse | undefined, next: () => void): void {
   if (before === undefined) return next();
@@ -31,8 +32,8 @@ export function afterResponse(socket: Duplex, before: ServerResponse | undefined
 }
 
 /**
- * Hands the connection back to the HTTP server, which reads the request again without its upgrade headers. `head` holds
- * the bytes that were received after the headers.
+ * Hands the connection back to the HTTP server, which reads the request again without its upgrade headers.
+ * `head` holds the bytes that were received after the headers.
  */
 export function resumeAsPlainHttp(
   server: Server,

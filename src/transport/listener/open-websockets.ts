@@ -25,8 +25,8 @@ export class OpenWebSockets {
   readonly #limits: ListenerLimits;
   readonly #reject: ListenerOptions['reject'];
   /**
-   * Maps each open WebSocket to its upgrade request, which is kept so that the credentials can be rechecked. The value
-   * is null if the port does not check credentials.
+   * Maps each open WebSocket to its upgrade request, which is kept so that the credentials can be rechecked.
+   * The value is null if the port does not check credentials.
    */
   readonly #sockets = new Map<WebSocket, IncomingMessage | null>();
   #invalidFrames = 0;
@@ -46,11 +46,14 @@ export class OpenWebSockets {
     return { invalidFrames: this.#invalidFrames, firstFrameTimeouts: this.#firstFrameTimeouts };
   }
 
-  /** Tracks a new WebSocket and starts its timeouts. `onFirstMessage` is called when its first message arrives. */
+  /**
+   * Tracks a new WebSocket and starts its timeouts. `onFirstMessage` is called when its first message
+   * arrives.
+   */
   add(webSocket: WebSocket, request: IncomingMessage, onFirstMessage: () => void): void {
     this.#sockets.set(webSocket, this.#reject === undefined ? null : request);
-    // Disconnect a client that has stopped reading. Use the TCP socket's idle timeout, because it detects progress
-    // within a frame, which the WebSocket API does not show.
+    // Disconnect a client that has stopped reading. Use the TCP socket's idle timeout, because it detects
+    // progress within a frame, which the WebSocket API does not show.
     request.socket.setTimeout(this.#limits.responseTimeoutMs, () => {
       if (webSocket.bufferedAmount > 0) webSocket.terminate();
     });
@@ -68,8 +71,8 @@ export class OpenWebSockets {
       this.#sockets.delete(webSocket);
     });
     this.#limitControlFrames(webSocket, request.socket);
-    // Only count protocol violations here, because the `ws` library closes the connection itself (codes 1002, 1008,
-    // 1009). This handler is required in any case: an unhandled `error` event would throw.
+    // Only count protocol violations here, because the `ws` library closes the connection itself (codes 1002,
+    // 1008, 1009). This handler is required in any case: an unhandled `error` event would throw.
     webSocket.on('error', (error) => {
       if ('code' in error && String(error.code).startsWith('WS_ERR_')) this.#invalidFrames += 1;
     });
@@ -89,7 +92,10 @@ export class OpenWebSockets {
     webSocket.on('ping', counted).on('pong', counted);
   }
 
-  /** Closes a WebSocket that was opened only to tell a web page why it is rejected. No memory limit counts its data. */
+  /**
+   * Closes a WebSocket that was opened only to tell a web page why it is rejected. No memory limit counts its
+   * data.
+   */
   rejectAfterUpgrade(webSocket: WebSocket, connection: Duplex, rejection: HttpRejection): void {
     let bytes = 0;
     connection.on('data', ({ length }: Buffer) => {
@@ -110,8 +116,8 @@ export class OpenWebSockets {
   }
 
   /**
-   * Closes a WebSocket with the reason for the rejection. Further messages are ignored, because the client may keep
-   * sending and never confirm the close.
+   * Closes a WebSocket with the reason for the rejection. Further messages are ignored, because the client
+   * may keep sending and never confirm the close.
    */
   closeUnauthorized(webSocket: WebSocket, rejection: HttpRejection): void {
     webSocket.removeAllListeners('message');

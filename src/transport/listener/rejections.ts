@@ -13,8 +13,9 @@ export function sendRejection(response: ServerResponse, rejection: HttpRejection
 }
 
 /**
- * Returns a complete HTTP error response as text, for sockets without a response object (upgrades, and data that is not
- * HTTP). The reason is also in the status line, because WebSocket clients report that line and rarely the body.
+ * Returns a complete HTTP error response as text, for sockets without a response object (upgrades, and data
+ * that is not HTTP). The reason is also in the status line, because WebSocket clients report that line and
+ * rarely the body.
  */
 export function formatRawRejection(rejection: HttpRejection): string {
   const body = rejectionBody(rejection);
@@ -28,7 +29,9 @@ export function formatRawRejection(rejection: HttpRejection): string {
   return `${head.join('\r\n')}\r\n\r\n${body}`;
 }
 
-/** Closes an open WebSocket with the close code "Unauthorized", and sends the rejection as the close reason. */
+/**
+ * Closes an open WebSocket with the close code "Unauthorized", and sends the rejection as the close reason.
+ */
 export function sendUnauthorizedClose(socket: FrameSocket, { code, message }: HttpRejection): void {
   socket.on('error', () => {});
   closeWith(socket, CLOSE_UNAUTHORIZED, `${code}: ${message}`);

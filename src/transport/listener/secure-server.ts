@@ -1,6 +1,7 @@
 /**
- * An HTTP server with TLS. Node.js emits two events for each connection, with different socket objects: one when TCP
- * connects and one when TLS is established. This module matches the two sockets by their remote address and port.
+ * An HTTP server with TLS. Node.js emits two events for each connection, with different socket objects: one
+ * when TCP connects and one when TLS is established. This module matches the two sockets by their remote
+ * address and port.
  */
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
@@ -15,7 +16,10 @@ interface PendingTlsHandshake {
 }
 
 export interface SecureServerEvents {
-  /** Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection` event. */
+  /**
+   * Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection`
+   * event.
+   */
   onSecured(socket: TLSSocket, before: Socket): void;
   /** Called after `onSecured` if the client has negotiated HTTP/2 (ALPN). */
   onHttp2(socket: TLSSocket): void;
@@ -24,8 +28,8 @@ export interface SecureServerEvents {
 }
 
 /**
- * Creates an HTTPS server that asks every client for a certificate, but without `rejectUnauthorized` also accepts
- * clients without a valid one. Use `certificateOf` to see what a client presented.
+ * Creates an HTTPS server that asks every client for a certificate, but without `rejectUnauthorized` also
+ * accepts clients without a valid one. Use `certificateOf` to see what a client presented.
  */
 export function createSecureServer(
   options: ServerOptions,
@@ -74,7 +78,8 @@ function remoteEndpointKey({ remoteAddress, remotePort }: Socket): string {
 }
 
 /**
- * The plain-text response for a client that sends HTTP without TLS. It explains the failure (RFC 2817, section 4.2).
+ * The plain-text response for a client that sends HTTP without TLS. It explains the failure (RFC 2817,
+ * section 4.2).
  */
 const TLS_REQUIRED_RESPONSE = formatRawRejection({
   status: 426,

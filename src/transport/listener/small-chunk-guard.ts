@@ -1,7 +1,7 @@
 /**
- * Closes connections that send their data in thousands of small pieces: the chunks of an HTTP/1.1 body, or TLS records.
- * Node.js handles all pieces that have arrived in one turn, and a piece of one byte costs as much as one of a kilobyte.
- * Four connections with such pieces blocked a node for 0.4 s.
+ * Closes connections that send their data in thousands of small pieces: the chunks of an HTTP/1.1 body, or
+ * TLS records. Node.js handles all pieces that have arrived in one turn, and a piece of one byte costs as
+ * much as one of a kilobyte. Four connections with such pieces blocked a node for 0.4 s.
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
@@ -18,7 +18,10 @@ import { formatRawRejection } from './rejections.ts';
 
 /** The most small pieces of a connection in one turn. */
 export const MAX_SMALL_CHUNKS = {
-  /** Node.js stops reading a body after 64 KiB until its handler wants more, so chunks of 64 bytes stay below this. */
+  /**
+   * Node.js stops reading a body after 64 KiB until its handler wants more, so chunks of 64 bytes stay below
+   * this.
+   */
   chunks: 1_024,
   anonymousRecords: 256,
   /** Each request in flight may be several records, and they arrive together after a pause of the node. */
@@ -36,7 +39,9 @@ const SMALL_CHUNKS: HttpRejection = {
 
 interface ChunkGuardOptions {
   readonly clock: Clock;
-  /** Nodes with credentials have no limit: they are trusted, and a closed link would fail requests of clients. */
+  /**
+   * Nodes with credentials have no limit: they are trusted, and a closed link would fail requests of clients.
+   */
   readonly isForNodes: boolean;
   /** Returns all connections except established WebSockets. */
   httpConnections(): readonly Duplex[];
@@ -54,7 +59,9 @@ export class SmallChunkGuard {
     this.#options = options;
   }
 
-  /** Counts the pieces that the HTTP/1.1 parser reads. Call it after the HTTP server has taken the connection. */
+  /**
+   * Counts the pieces that the HTTP/1.1 parser reads. Call it after the HTTP server has taken the connection.
+   */
   monitorHttpParser(socket: Duplex): void {
     const reject = (): void => {
       if (this.#options.isResponsePending(socket) && !socket.destroyed) {

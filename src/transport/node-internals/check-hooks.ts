@@ -1,6 +1,7 @@
 /**
- * The other files of this directory use private parts of Node.js, and silently do nothing if those change. So this file
- * tries each hook on a real connection over the loopback interface, and looks at its effect. A new hook needs a probe.
+ * The other files of this directory use private parts of Node.js, and silently do nothing if those change. So
+ * this file tries each hook on a real connection over the loopback interface, and looks at its effect. A new
+ * hook needs a probe.
  */
 import { once } from 'node:events';
 import { createServer as createHttpServer, type Server } from 'node:http';
@@ -25,8 +26,8 @@ const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
 const THREE_CHUNKS = `POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(3)}0\r\n\r\n`;
 
 /**
- * Returns true if the hook works. `socket` is the server's end of a new connection. `send` makes the client write the
- * text and end; it resolves when the connection has closed.
+ * Returns true if the hook works. `socket` is the server's end of a new connection. `send` makes the client
+ * write the text and end; it resolves when the connection has closed.
  */
 type Probe = (socket: Socket, send: (text: string) => Promise<void>) => boolean | Promise<boolean>;
 
@@ -102,7 +103,10 @@ const PROBES: Readonly<Record<string, Probe>> = {
   },
 };
 
-/** Returns the purposes of the hooks that do not work in this Node.js. Rejects if it gets no loopback connection. */
+/**
+ * Returns the purposes of the hooks that do not work in this Node.js. Rejects if it gets no loopback
+ * connection.
+ */
 export async function findBrokenHooks(clock: Clock): Promise<readonly string[]> {
   const passes = (probe: Probe): Promise<boolean> => {
     const timeout = new AbortController();

@@ -1,7 +1,8 @@
 /**
- * Hooks into Node's HTTP/1.1 parser. The parser reads all that has arrived in one turn, and one read can hold thousands
- * of requests, or ten thousand chunks of a body. Forty connections with such chunks blocked a node for seconds. Node.js
- * has no public way to observe or stop the parser, so these functions wrap its callbacks.
+ * Hooks into Node's HTTP/1.1 parser. The parser reads all that has arrived in one turn, and one read can hold
+ * thousands of requests, or ten thousand chunks of a body. Forty connections with such chunks blocked a node
+ * for seconds. Node.js has no public way to observe or stop the parser, so these functions wrap its
+ * callbacks.
  */
 import { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -10,8 +11,8 @@ import type { Duplex } from 'node:stream';
 const STOP = 2;
 
 /**
- * Skips every request that arrives once `isLast` returns true, and a chunked body of the request that made it true.
- * Call it after the HTTP server has taken the connection.
+ * Skips every request that arrives once `isLast` returns true, and a chunked body of the request that made it
+ * true. Call it after the HTTP server has taken the connection.
  */
 export function stopParserAfterLastRequest(socket: Duplex, isLast: () => boolean): void {
   const parser = parserOf(socket);
@@ -34,7 +35,10 @@ export function isChunked({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined;
 }
 
-/** Returns true if the HTTP parser has rejected bytes. That is also how it reports the rest of a skipped request. */
+/**
+ * Returns true if the HTTP parser has rejected bytes. That is also how it reports the rest of a skipped
+ * request.
+ */
 export function isParseError(error: Error): boolean {
   return 'code' in error && String(error.code).startsWith('HPE_');
 }
@@ -53,14 +57,18 @@ export function observeBodyChunks(socket: Duplex, count: (bytes: number) => void
   wrapChunkCallback(parser);
 }
 
-/** This is a function of its own, so that the wrapper does not keep the parser's first connection in memory. */
+/**
+ * This is a function of its own, so that the wrapper does not keep the parser's first connection in memory.
+ */
 function wrapChunkCallback(parser: object): void {
   hookParserCallback(parser, 'kOnBody', (chunk) => {
     if (Buffer.isBuffer(chunk)) chunkCounters.get(Reflect.get(parser, 'socket'))?.(chunk.length);
   });
 }
 
-/** Reports the size of each read of the parser: with TLS, of each record. These bypass the socket's stream. */
+/**
+ * Reports the size of each read of the parser: with TLS, of each record. These bypass the socket's stream.
+ */
 export function observeParserReads(socket: Duplex, count: (bytes: number) => void): void {
   const parser = parserOf(socket);
   if (parser === null) return;
@@ -69,8 +77,9 @@ export function observeParserReads(socket: Duplex, count: (bytes: number) => voi
 }
 
 /**
- * Aborts the request whose body is being parsed, and makes the parser skip the other chunks that it has already read.
- * They can be ten thousand. The caller must close the connection, and accept no further request on it.
+ * Aborts the request whose body is being parsed, and makes the parser skip the other chunks that it has
+ * already read. They can be ten thousand. The caller must close the connection, and accept no further request
+ * on it.
  */
 export function abortRequestAndSkipBody(socket: Duplex): void {
   const parser = parserOf(socket);
@@ -88,8 +97,8 @@ export function abortRequestAndSkipBody(socket: Duplex): void {
     Reflect.set(parser, slot, callback);
     Reflect.deleteProperty(parser, 'free');
   };
-  // Node.js calls `free` when it puts the parser aside for another connection. If a later version does not, that
-  // connection must still receive its bodies.
+  // Node.js calls `free` when it puts the parser aside for another connection. If a later version does not,
+  // that connection must still receive its bodies.
   Reflect.set(parser, 'free', (): unknown => {
     restore();
     return Reflect.apply(free, parser, []);

@@ -11,8 +11,8 @@ export function observeStreamReads(socket: Duplex, count: (bytes: number) => voi
 }
 
 /**
- * Reads nothing more from these connections until the returned function is called. `socket.pause` would not do: the
- * HTTP server and the handlers own that state.
+ * Reads nothing more from these connections until the returned function is called. `socket.pause` would not
+ * do: the HTTP server and the handlers own that state.
  */
 export function suspendReads(sockets: readonly Duplex[]): () => void {
   const call = (method: 'readStop' | 'readStart'): void => {

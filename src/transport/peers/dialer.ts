@@ -1,8 +1,8 @@
 /**
- * Connects to one node, and retries until a connection is accepted. If the node has several addresses, the attempts
- * rotate through them. An attempt that makes no progress is not aborted, because the round-trip time is unknown and the
- * attempt may just be slow. Instead another attempt starts in parallel, and the first to succeed is used. This handles
- * both causes of a slow attempt:
+ * Connects to one node, and retries until a connection is accepted. If the node has several addresses, the
+ * attempts rotate through them. An attempt that makes no progress is not aborted, because the round-trip time
+ * is unknown and the attempt may just be slow. Instead another attempt starts in parallel, and the first to
+ * succeed is used. This handles both causes of a slow attempt:
  *
  *   a lost SYN packet   the new attempt sends another SYN immediately, while TCP would wait a second to retransmit
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
@@ -28,7 +28,8 @@ export interface DialerOptions {
 
 export interface DialerHandlers {
   /**
-   * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one round trip.
+   * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one
+   * round trip.
    */
   onOpen(socket: DialedSocket, roundTripMs: number): void;
   /** Called when the server at `address` responds, but is not the expected node's peer port. */
@@ -113,8 +114,8 @@ export class Dialer {
       stepSince = clock.now();
       if (this.#pending.has(socket)) this.#restartDialTimeout();
     });
-    // An HTTP response instead of a WebSocket upgrade suggests that the wrong server is at this address. A 5xx status
-    // is the exception, because a Quorate node returns 5xx when it is full or stopping.
+    // An HTTP response instead of a WebSocket upgrade suggests that the wrong server is at this address. A
+    // 5xx status is the exception, because a Quorate node returns 5xx when it is full or stopping.
     socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
       this.#onAttemptFailed(
         socket,
@@ -174,8 +175,8 @@ export class Dialer {
 
 /**
  * Describes the error if it suggests that the wrong kind of server responded. That is true of TLS
- * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for system
- * errors such as ECONNREFUSED, which only mean that the network or the node is down.
+ * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for
+ * system errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */
 function describeWrongServer(error: Error): WrongServer | null {
   const failure = errorFromTlsFailure(error);

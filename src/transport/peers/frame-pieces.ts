@@ -1,26 +1,27 @@
 /**
- * Splits a large frame into pieces, and sends each piece as a separate WebSocket frame. Without this, the receiver
- * would see nothing until the whole frame had arrived, and would assume that the sender had failed. For example, at
- * 10 Mbit/s a frame of 1 MiB takes 840 ms, while 300 ms of silence start an election and 500 ms close the connection. A
- * piece takes only 13 ms.
+ * Splits a large frame into pieces, and sends each piece as a separate WebSocket frame. Without this, the
+ * receiver would see nothing until the whole frame had arrived, and would assume that the sender had failed.
+ * For example, at 10 Mbit/s a frame of 1 MiB takes 840 ms, while 300 ms of silence start an election and
+ * 500 ms close the connection. A piece takes only 13 ms.
  */
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 export type FrameFragment = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
- * Frames above this size are split into pieces. The limit is slightly larger than one piece with its header, so that a
- * piece is never split again.
+ * Frames above this size are split into pieces. The limit is slightly larger than one piece with its header,
+ * so that a piece is never split again.
  *
- * A higher limit would be risky on slow links. At 1 Mbit/s, an unsplit frame of 64 KiB takes 524 ms, and a follower
- * that receives nothing for so long starts an election. Splitting that frame costs only 30 µs of CPU time.
+ * A higher limit would be risky on slow links. At 1 Mbit/s, an unsplit frame of 64 KiB takes 524 ms, and a
+ * follower that receives nothing for so long starts an election. Splitting that frame costs only 30 µs of CPU
+ * time.
  */
 export const MAX_UNFRAGMENTED_FRAME_BYTES = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
- * The minimum size of each received piece of a split frame, except the last piece. The limit protects against a
- * malicious sender: each piece takes about 100 extra bytes of memory, and one frame sent in one-byte pieces took 410
- * MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
+ * The minimum size of each received piece of a split frame, except the last piece. The limit protects against
+ * a malicious sender: each piece takes about 100 extra bytes of memory, and one frame sent in one-byte pieces
+ * took 410 MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
  */
 const MIN_PIECE_BYTES = 1024;
 
@@ -45,8 +46,8 @@ export class FrameAssembler {
   }
 
   /**
-   * Adds a piece, and returns the frame if it is now complete. Returns 'too fragmented' for an invalid piece: one that
-   * is empty, or one that is not the last and is below `MIN_PIECE_BYTES`.
+   * Adds a piece, and returns the frame if it is now complete. Returns 'too fragmented' for an invalid piece:
+   * one that is empty, or one that is not the last and is below `MIN_PIECE_BYTES`.
    */
   add({ bytes, isLast }: FrameFragment): Uint8Array | 'incomplete' | 'too large' | 'too fragmented' {
     if (bytes.length < (isLast ? 1 : MIN_PIECE_BYTES)) return 'too fragmented';

@@ -1,6 +1,6 @@
 /**
- * Decides whether two nodes may communicate. Each node checks the hello message of the other node, and the connection
- * is used once both have accepted. All functions are pure. The first matching row decides:
+ * Decides whether two nodes may communicate. Each node checks the hello message of the other node, and the
+ * connection is used once both have accepted. All functions are pure. The first matching row decides:
  *
  *   | condition                                                             | decision           |
  *   |-----------------------------------------------------------------------|--------------------|
@@ -22,9 +22,10 @@
  *   | the peer is a member but has no cluster id yet                        | accept             |
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
- * A peer that gets MEMBER_UNKNOWN must ask to join (join-requester.ts). A member without a cluster id has missed
- * the cluster's bootstrapping record, and is sent the record again (server/cluster/bootstrap/bootstrap.ts). In the last row the
- * decision is left to the peer, which rejects us if we are not a member of its cluster.
+ * A peer that gets MEMBER_UNKNOWN must ask to join (join-requester.ts). A member without a cluster id has
+ * missed the cluster's bootstrapping record, and is sent the record again
+ * (server/cluster/bootstrap/bootstrap.ts). In the last row the decision is left to the peer, which rejects us
+ * if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
@@ -44,7 +45,9 @@ export type PeerIdentity = Omit<PeerHello, 'type' | 'expects' | 'clusterId'>;
 
 export interface HandshakeContext {
   readonly self: PeerIdentity;
-  /** The record with which this node's cluster was bootstrapped; null while the node belongs to no cluster. */
+  /**
+   * The record with which this node's cluster was bootstrapped; null while the node belongs to no cluster.
+   */
   readonly genesis: Genesis | null;
   /** @default the members in the genesis record */
   readonly members?: MemberIncarnations | null;
@@ -56,8 +59,8 @@ export interface HandshakeContext {
   /** The node that we connected to; null if the other node connected to us. */
   readonly dialed: string | null;
   /**
-   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
-   * their certificate was already checked while connecting (tls-dialer.ts).
+   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections,
+   * because their certificate was already checked while connecting (tls-dialer.ts).
    */
   readonly certified?: string | null;
   /** True if nothing shows that the peer's certificate is a node's. The rejection then reveals nothing. */
@@ -65,8 +68,8 @@ export interface HandshakeContext {
 }
 
 /**
- * Maps each member's node name to its incarnations (the ids of its data directories). A name has two incarnations while
- * a node with a new data directory replaces the old member of that name.
+ * Maps each member's node name to its incarnations (the ids of its data directories). A name has two
+ * incarnations while a node with a new data directory replaces the old member of that name.
  */
 export type MemberIncarnations = ReadonlyMap<string, readonly string[]>;
 
@@ -81,17 +84,21 @@ interface HandshakeAccepted {
 export interface HandshakeRejected {
   readonly accept: false;
   readonly code: ErrorCode;
-  /** What is wrong and how to fix it. The text refers to both nodes by name, because it appears in the logs of both. */
+  /**
+   * What is wrong and how to fix it. The text refers to both nodes by name, because it appears in the logs of
+   * both.
+   */
   readonly message: string;
 }
 
 /**
  * The settings that must be equal on both nodes of a connection.
  *
- * `heartbeatMs`: a node's idle timeout is a multiple of its own heartbeat interval, so it would keep disconnecting a
- * peer that sends heartbeats much less often.
+ * `heartbeatMs`: a node's idle timeout is a multiple of its own heartbeat interval, so it would keep
+ * disconnecting a peer that sends heartbeats much less often.
  *
- * `maxRequestBytes`: the node with the larger value would send frames that the other node rejects as too large.
+ * `maxRequestBytes`: the node with the larger value would send frames that the other node rejects as too
+ * large.
  */
 export const CLUSTER_WIDE_SETTINGS: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
@@ -102,7 +109,10 @@ const UNVERIFIED_PEER_REJECTION: HandshakeRejected = {
   message: 'the certificate name does not match a known member',
 };
 
-/** Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id opens. */
+/**
+ * Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id
+ * opens.
+ */
 export function shouldDial(from: string, to: string): boolean {
   return from < to;
 }
@@ -113,8 +123,9 @@ export function createHello(side: Pick<HandshakeContext, 'self' | 'genesis'>, ex
 }
 
 /**
- * Returns the voters with which the cluster was bootstrapped, or the configured voters if it is not bootstrapped yet. The hello
- * message carries this list instead of the current members, because this list never changes.
+ * Returns the voters with which the cluster was bootstrapped, or the configured voters if it is not
+ * bootstrapped yet. The hello message carries this list instead of the current members, because this list
+ * never changes.
  */
 function initialVoters({ self, genesis }: Pick<HandshakeContext, 'self' | 'genesis'>): readonly string[] {
   return genesis?.voters.map(({ id }) => id) ?? self.voters;

@@ -1,8 +1,8 @@
 /**
- * Asks the other nodes to admit this node to their cluster, or to report the current members. This node opens a
- * short-lived connection to every peer, even to peers that would normally dial this node. It sends `joinRequest`, and
- * the peer replies with `admitted` or `reject` and closes the connection. The request is retried after a pause,
- * until `stop` is called.
+ * Asks the other nodes to admit this node to their cluster, or to report the current members. This node opens
+ * a short-lived connection to every peer, even to peers that would normally dial this node. It sends
+ * `joinRequest`, and the peer replies with `admitted` or `reject` and closes the connection. The request is
+ * retried after a pause, until `stop` is called.
  */
 import type { Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';

@@ -1,6 +1,7 @@
 /**
- * Collects the messages for one peer during an event-loop turn, and groups them into frames. It performs no I/O.
- * Whether a message is queued depends on the backlog: the bytes in the outbox plus the unsent bytes in the socket.
+ * Collects the messages for one peer during an event-loop turn, and groups them into frames. It performs no
+ * I/O. Whether a message is queued depends on the backlog: the bytes in the outbox plus the unsent bytes in
+ * the socket.
  *
  *   | backlog              | Raft message with entries | other Raft message | any other message     |
  *   |----------------------|---------------------------|--------------------|-----------------------|
@@ -8,9 +9,9 @@
  *   | up to the hard limit | dropped                   | queued             | queued                |
  *   | above the hard limit | dropped                   | dropped            | closes the connection |
  *
- * Raft messages may be dropped, because Raft retransmits them. Messages with entries are dropped first, so that
- * heartbeats and votes still get through a slow connection. Other messages are never dropped silently: their sender
- * relies on either their delivery or a notification that the connection has closed.
+ * Raft messages may be dropped, because Raft retransmits them. Messages with entries are dropped first, so
+ * that heartbeats and votes still get through a slow connection. Other messages are never dropped silently:
+ * their sender relies on either their delivery or a notification that the connection has closed.
  */
 
 import { sumBy } from '../../base/sum.ts';
@@ -41,8 +42,8 @@ export class Outbox {
   }
 
   /**
-   * Queues the message unless the backlog is too large. `inSocket` is the number of bytes in the socket's send buffer
-   * that the kernel has not accepted yet.
+   * Queues the message unless the backlog is too large. `inSocket` is the number of bytes in the socket's
+   * send buffer that the kernel has not accepted yet.
    */
   push(message: PeerMessage, inSocket: number): EnqueueResult {
     const waiting = this.#bytes + inSocket;

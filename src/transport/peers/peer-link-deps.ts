@@ -9,7 +9,10 @@ export type LinkCloseReason =
   | 'closed'
   /** No frame has arrived for too long. */
   | 'silent'
-  /** The send backlog stayed too large for too long: the peer is not reading, or the network is not delivering. */
+  /**
+   * The send backlog stayed too large for too long: the peer is not reading, or the network is not
+   * delivering.
+   */
   | 'stalled'
   /** The send backlog was full, and a message that must not be dropped could not be queued. */
   | 'overflow'
@@ -39,29 +42,43 @@ export interface ExpectedPeerIds {
   /** The node that we connected to; null if it connected to us. */
   readonly dialed: string | null;
   /**
-   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
-   * their certificate was already checked while connecting.
+   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections,
+   * because their certificate was already checked while connecting.
    */
   readonly certified: string | null;
   /** True if nothing shows that the certificate is a node's. Such a connection never becomes a link. */
   readonly isUnverified?: true;
 }
 
-/** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */
+/**
+ * The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection.
+ */
 export interface PeerLinkDeps<Link> {
   readonly tuning: LinkTuning;
   readonly maxFrameBytes: number;
-  /** Returns the factor, from 1 to 3, by which the timeout for an unresponsive peer is extended under packet loss. */
+  /**
+   * Returns the factor, from 1 to 3, by which the timeout for an unresponsive peer is extended under packet
+   * loss.
+   */
   timeoutMultiplier(): number;
   checkHello(link: Link, hello: PeerHello): HandshakeResult;
-  /** Checks a peer of whose first message only the feature levels can be read. Returns null if they are compatible. */
+  /**
+   * Checks a peer of whose first message only the feature levels can be read. Returns null if they are
+   * compatible.
+   */
   checkLevels(link: Link, levels: VersionRange): HandshakeRejected | null;
   createHello(peer: string): PeerHello;
-  /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */
+  /**
+   * Called on an incoming connection after this node has accepted the peer's hello, and before it sends its
+   * own.
+   */
   onHelloAccepted(link: Link, hello: PeerHello): void;
   onUp(hello: PeerHello): void;
   onMessages(link: Link, messages: readonly PeerMessage[]): void;
-  /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
+  /**
+   * Reports the settings that differ between the two nodes but do not prevent the connection, one sentence
+   * each.
+   */
   onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
   /** Returns the response to a peer status. */

@@ -6,8 +6,8 @@
  *   checks the hello;       ◄─────── hello ────────
  *   the connection is up    ──────── ping ────────► the connection is up
  *
- * A node that does not accept a hello replies with `reject` and closes the connection. Messages are delivered to the
- * node only after the handshake.
+ * A node that does not accept a hello replies with `reject` and closes the connection. Messages are delivered
+ * to the node only after the handshake.
  */
 
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -42,8 +42,9 @@ type LinkPhase =
   | { readonly name: 'ended'; readonly hello: PeerHello | null };
 
 /**
- * The size limit for frames that arrive before the peer's hello message is accepted. A hello has about a hundred bytes.
- * Larger frames are rejected without decoding, so that an unknown sender cannot waste memory and CPU time.
+ * The size limit for frames that arrive before the peer's hello message is accepted. A hello has about a
+ * hundred bytes. Larger frames are rejected without decoding, so that an unknown sender cannot waste memory
+ * and CPU time.
  */
 const HELLO_LIMITS = { maxFrameBytes: 64 * 1024 };
 
@@ -74,11 +75,14 @@ export class PeerLink {
   #phase: LinkPhase = { name: 'greeting' };
   #settingMismatches: readonly string[] = [];
   /**
-   * How long to wait for the peer's next handshake message, in heartbeat intervals. The actual timeout is the larger of
-   * this value and the idle timeout of an established connection.
+   * How long to wait for the peer's next handshake message, in heartbeat intervals. The actual timeout is the
+   * larger of this value and the idle timeout of an established connection.
    */
   #maxResponseHeartbeats: number;
-  /** 0 if a frame has arrived since the last tick. The interval in which it arrived then counts as one heartbeat. */
+  /**
+   * 0 if a frame has arrived since the last tick. The interval in which it arrived then counts as one
+   * heartbeat.
+   */
   #missedHeartbeats = 0;
   #stalledHeartbeats = 0;
   #framesSinceTick = 0;
@@ -143,27 +147,29 @@ export class PeerLink {
   }
 
   /**
-   * Checks the timeouts, and sends a ping if the connection is idle. `heartbeats` is the planned time since the last
-   * call. The timeouts add these up instead of reading the clock, so that a pause of this process is not blamed on the
-   * peer.
+   * Checks the timeouts, and sends a ping if the connection is idle. `heartbeats` is the planned time since
+   * the last call. The timeouts add these up instead of reading the clock, so that a pause of this process is
+   * not blamed on the peer.
    */
   tick(heartbeats: number): void {
     if (this.#hasEnded()) return;
     const { maxStalledHeartbeats, bufferedBytesHard } = this.#owner.tuning;
     this.#missedHeartbeats += this.#missedHeartbeats === 0 ? 1 : heartbeats;
-    // `>` and not `>=`: the first tick may come right after the last frame, so it does not count as a full interval.
+    // `>` and not `>=`: the first tick may come right after the last frame, so it does not count as a full
+    // interval.
     if (this.#missedHeartbeats > this.#maxMissedHeartbeats()) return this.terminate('silent');
     this.#stalledHeartbeats = this.bufferedBytes > bufferedBytesHard ? this.#stalledHeartbeats + 1 : 0;
     if (this.#stalledHeartbeats > maxStalledHeartbeats) return this.terminate('stalled');
     if (this.#partial.hasGrownSinceLastCall()) {
-      // A large frame from the peer is still arriving, and the peer's heartbeats and responses are queued behind it.
-      // Each node could therefore conclude that the other has failed. As a sign of life, send an `arriving` message to
-      // the peer, and also deliver one to this node as if the peer had sent it.
+      // A large frame from the peer is still arriving, and the peer's heartbeats and responses are queued
+      // behind it. Each node could therefore conclude that the other has failed. As a sign of life, send an
+      // `arriving` message to the peer, and also deliver one to this node as if the peer had sent it.
       this.#sendFrame(ARRIVING);
       this.#owner.onMessages(this, ARRIVING);
     } else if (this.#phase.name !== 'greeting' && this.#framesSinceTick < heartbeats) {
-      // Ping an idle connection, even while this node still waits for the last handshake message. The peer considers
-      // the connection up as soon as it has sent that message, so its idle timeout is already running.
+      // Ping an idle connection, even while this node still waits for the last handshake message. The peer
+      // considers the connection up as soon as it has sent that message, so its idle timeout is already
+      // running.
       this.#sendFrame(PING);
     }
     this.#framesSinceTick = 0;
@@ -175,8 +181,8 @@ export class PeerLink {
   }
 
   /**
-   * Destroys the socket without sending a close frame. Used when the peer is not reading, or when it must notice the
-   * disconnect at once.
+   * Destroys the socket without sending a close frame. Used when the peer is not reading, or when it must
+   * notice the disconnect at once.
    */
   terminate(reason: LinkCloseReason): void {
     this.#markClosed(reason);
@@ -226,7 +232,8 @@ export class PeerLink {
       const message = messages[at];
       if (message === undefined) return;
       if (this.#onHandshakeMessage(message) === 'ended') return;
-      // Skip handshake messages. An ordinary message can also complete the handshake; that one must be delivered.
+      // Skip handshake messages. An ordinary message can also complete the handshake; that one must be
+      // delivered.
       if (!this.isUp || message.type === 'hello') at += 1;
     }
     this.#deliver(at === 0 ? messages : messages.slice(at));
@@ -259,8 +266,8 @@ export class PeerLink {
   }
 
   /**
-   * Responds to a join request or a peer status, and closes the connection. These arrive instead of a hello, because their
-   * sender may not be a member.
+   * Responds to a join request or a peer status, and closes the connection. These arrive instead of a hello,
+   * because their sender may not be a member.
    */
   #respondAndClose(response: PeerMessage): void {
     this.#sendFrame([response]);
@@ -326,8 +333,8 @@ export class PeerLink {
   }
 
   /**
-   * Handles a socket error. Reports only WebSocket protocol violations. Other errors are ignored, because the socket
-   * emits `close` after them.
+   * Handles a socket error. Reports only WebSocket protocol violations. Other errors are ignored, because the
+   * socket emits `close` after them.
    */
   #onSocketError(error: Error): void {
     if (this.#hasEnded() || !('code' in error) || !String(error.code).startsWith('WS_ERR_')) return;

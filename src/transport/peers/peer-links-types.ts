@@ -15,8 +15,8 @@ import type { LinkTuning } from './link-tuning.ts';
 import type { ExpectedPeerIds, LinkCloseReason, LinkCounters } from './peer-link-deps.ts';
 
 /**
- * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with
- * its configured address.
+ * One address of a peer. A peer that has moved is listed several times: with the new address that it
+ * reported, and with its configured address.
  */
 export interface PeerEndpoint {
   readonly id: string;
@@ -31,7 +31,10 @@ export function groupAddressesByPeer(
   return found;
 }
 
-/** The cluster's members and their addresses, which determine the connections. They may include this node itself. */
+/**
+ * The cluster's members and their addresses, which determine the connections. They may include this node
+ * itself.
+ */
 export interface KnownMembers {
   readonly peers: readonly PeerEndpoint[];
   readonly members: MemberIncarnations;
@@ -41,7 +44,10 @@ export interface KnownMembers {
 
 export interface PeerLinksOptions {
   readonly self: PeerIdentity;
-  /** The record with which the cluster was bootstrapped, as stored at startup; null if this node has no cluster yet. */
+  /**
+   * The record with which the cluster was bootstrapped, as stored at startup; null if this node has no
+   * cluster yet.
+   */
   readonly genesis: Genesis | null;
   /** The addresses of the peers, at least one for each voter. May include this node itself. */
   readonly peers: readonly PeerEndpoint[];
@@ -51,7 +57,10 @@ export interface PeerLinksOptions {
   readonly level?: number;
   readonly heartbeatMs: number;
   readonly maxFrameBytes: number;
-  /** Returns a factor from 1 to 3 that extends the idle timeout of connections. Called on every heartbeat tick. */
+  /**
+   * Returns a factor from 1 to 3 that extends the idle timeout of connections. Called on every heartbeat
+   * tick.
+   */
   readonly timeoutMultiplier?: () => number;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
@@ -61,14 +70,17 @@ export interface PeerLinksOptions {
 }
 
 /**
- * The callbacks of `PeerLinks`. They may run from socket events, from the heartbeat timer, or synchronously inside
- * `send` and `setGenesis`. They never run after `close`.
+ * The callbacks of `PeerLinks`. They may run from socket events, from the heartbeat timer, or synchronously
+ * inside `send` and `setGenesis`. They never run after `close`.
  */
 export interface PeerLinksHandlers {
   onUp(peer: string, hello: PeerHello): void;
   /** Called when the connection to a peer closes. Each `onUp` is followed by one `onDown`. */
   onDown(peer: string, reason: LinkCloseReason): void;
-  /** Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not delivered. */
+  /**
+   * Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not
+   * delivered.
+   */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
   /** Responds to a node that asks to join, with `admitted` or `reject`. */
   onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;

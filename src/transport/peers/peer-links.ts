@@ -1,7 +1,8 @@
 /**
- * Maintains one connection to every other node. The node's event loop receives `onUp`, `onDown` and `onMessages`. In
- * each iteration, the loop calls `send` any number of times and then `flush` once. If a peer connects again, the new
- * connection replaces the old connection, which is probably half-open: the peer has already given it up.
+ * Maintains one connection to every other node. The node's event loop receives `onUp`, `onDown` and
+ * `onMessages`. In each iteration, the loop calls `send` any number of times and then `flush` once. If a peer
+ * connects again, the new connection replaces the old connection, which is probably half-open: the peer has
+ * already given it up.
  */
 import type { Cancel, Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
@@ -42,7 +43,9 @@ interface PeerState {
   link: PeerLink | null;
   /** Cancels the timer that disconnects a removed member; null unless that timer is running. */
   cancelRemoval: Cancel | null;
-  /** How often an earlier process has replaced a live connection. Reset every `REPLACEMENT_WINDOW_HEARTBEATS`. */
+  /**
+   * How often an earlier process has replaced a live connection. Reset every `REPLACEMENT_WINDOW_HEARTBEATS`.
+   */
   replacements: number;
   /** The ids of the last processes that have connected as this peer, the latest first. */
   processIds: readonly string[];
@@ -52,7 +55,8 @@ interface PeerState {
 
 /**
  * How often an earlier process of a peer may take a working connection from a later one within
- * `REPLACEMENT_WINDOW_HEARTBEATS`. Above this number, this node warns that two processes run under the peer's name.
+ * `REPLACEMENT_WINDOW_HEARTBEATS`. Above this number, this node warns that two processes run under the peer's
+ * name.
  *
  *   process ids in the hellos    counted    cause
  *   A A A A A                    0          one process reconnects
@@ -67,7 +71,9 @@ const MAX_PROCESS_IDS = 8;
 const MAX_UNVERIFIED_CONNECTIONS = 8;
 const CLOSE_TIMEOUT_MS = 1_000;
 const REMOVAL_DELAY_HEARTBEATS = 20;
-/** How long a rejected handshake is reported. A peer that still runs is rejected again several times a second. */
+/**
+ * How long a rejected handshake is reported. A peer that still runs is rejected again several times a second.
+ */
 const REJECTION_REPORT_MS = 3_000;
 
 export class PeerLinks {
@@ -77,7 +83,9 @@ export class PeerLinks {
   readonly #tuning: LinkTuning;
   readonly #owner: PeerLinkDeps<PeerLink>;
   readonly #slots = new Map<string, PeerState>();
-  /** All connections that are not fully closed, including connections that have not completed the handshake. */
+  /**
+   * All connections that are not fully closed, including connections that have not completed the handshake.
+   */
   readonly #connections = new Map<FrameSocket, PeerLink>();
   readonly #warnings = new WarningFilter();
   #genesis: Genesis | null;
@@ -110,7 +118,9 @@ export class PeerLinks {
     }
   }
 
-  /** Dials the peers whose node id is larger than this node's. The other peers dial this node (see `accept`). */
+  /**
+   * Dials the peers whose node id is larger than this node's. The other peers dial this node (see `accept`).
+   */
   start(): void {
     if (this.#state !== 'new') {
       throw new Error(`cannot start the peer links: they are already ${this.#state}`);
@@ -120,13 +130,18 @@ export class PeerLinks {
     this.#scheduleTick(1);
   }
 
-  /** Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without TLS. */
+  /**
+   * Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without
+   * TLS.
+   */
   readonly accept = (socket: FrameSocket, certified: string | null = null): void => {
     if (this.#state === 'closed') socket.terminate();
     else this.#createLink(socket, { dialed: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
   };
 
-  /** Takes over an incoming connection whose certificate may be a client's. It can only send one join request. */
+  /**
+   * Takes over an incoming connection whose certificate may be a client's. It can only send one join request.
+   */
   acceptUnverified(socket: FrameSocket, certified: string): void {
     const open = [...this.#connections.values()].filter(({ remote }) => remote.isUnverified === true);
     const remote = { dialed: null, certified, isUnverified: true } as const;
@@ -139,8 +154,8 @@ export class PeerLinks {
   }
 
   /**
-   * Returns the address at which this node dialed the peer. Returns null if the connection is down, or if the peer
-   * opened it.
+   * Returns the address at which this node dialed the peer. Returns null if the connection is down, or if the
+   * peer opened it.
    */
   dialedAddress(peer: string): Endpoint | null {
     return this.isUp(peer) ? (this.#slots.get(peer)?.dialer?.dialedAddress ?? null) : null;
@@ -151,14 +166,17 @@ export class PeerLinks {
     return this.#slots.get(peer)?.link?.send(message) ?? false;
   }
 
-  /** Sends the queued messages of each peer, batched into frames of about 64 KiB. Called once per event-loop turn. */
+  /**
+   * Sends the queued messages of each peer, batched into frames of about 64 KiB. Called once per event-loop
+   * turn.
+   */
   flush(): void {
     for (const { link } of this.#slots.values()) link?.flush();
   }
 
   /**
-   * Sets the cluster's bootstrapping record, whose cluster id goes into this node's hello messages. Closes the connections
-   * to peers that are not members of that cluster.
+   * Sets the cluster's bootstrapping record, whose cluster id goes into this node's hello messages. Closes
+   * the connections to peers that are not members of that cluster.
    */
   setGenesis(genesis: Genesis): void {
     this.#genesis = genesis;
@@ -166,8 +184,8 @@ export class PeerLinks {
   }
 
   /**
-   * Repeats the handshake checks on an existing connection, after the cluster or its members have changed. Closes the
-   * connection and returns true if the peer is no longer accepted.
+   * Repeats the handshake checks on an existing connection, after the cluster or its members have changed.
+   * Closes the connection and returns true if the peer is no longer accepted.
    */
   #rejectIfNoLongerAccepted(link: PeerLink): boolean {
     if (link.hello === null) return false;
@@ -176,7 +194,10 @@ export class PeerLinks {
     return !verdict.accept;
   }
 
-  /** Connects to new members, updates the addresses of members that have moved, and disconnects removed members. */
+  /**
+   * Connects to new members, updates the addresses of members that have moved, and disconnects removed
+   * members.
+   */
   setMembers({ peers, members, level }: KnownMembers): void {
     if (this.#state === 'closed') return;
     this.#members = members;
@@ -187,8 +208,8 @@ export class PeerLinks {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
       if (known?.dialer) known.dialer.addresses = addresses;
-      // If this peer was removed and is now a member again, cancel its scheduled disconnect. This can also happen while
-      // this node replays old membership changes from its log.
+      // If this peer was removed and is now a member again, cancel its scheduled disconnect. This can also
+      // happen while this node replays old membership changes from its log.
       known?.cancelRemoval?.();
       if (known !== undefined) known.cancelRemoval = null;
       if (known?.link) this.#rejectIfNoLongerAccepted(known.link);
@@ -199,7 +220,10 @@ export class PeerLinks {
     }
   }
 
-  /** Disconnects a removed member after a delay. The delay gives a removed leader time to transfer its leadership. */
+  /**
+   * Disconnects a removed member after a delay. The delay gives a removed leader time to transfer its
+   * leadership.
+   */
   #scheduleDisconnect(slot: PeerState): void {
     slot.cancelRemoval ??= this.#clock.schedule(REMOVAL_DELAY_HEARTBEATS * this.#options.heartbeatMs, () => {
       const { id, dialer, link } = slot;
@@ -399,7 +423,8 @@ export class PeerLinks {
   }
 
   /**
-   * Returns the state kept for a peer whose hello was accepted. It always exists, because only members are accepted.
+   * Returns the state kept for a peer whose hello was accepted. It always exists, because only members are
+   * accepted.
    */
   #requirePeerState(id: string): PeerState {
     const slot = this.#slots.get(id);

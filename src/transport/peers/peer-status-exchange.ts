@@ -1,6 +1,6 @@
 /**
- * Exchanges `peerStatus` messages with the node at one address, on a short-lived connection. Unlike a join request, an
- * exchange ends by itself and changes no membership, and nodes of any cluster respond to it.
+ * Exchanges `peerStatus` messages with the node at one address, on a short-lived connection. Unlike a join
+ * request, an exchange ends by itself and changes no membership, and nodes of any cluster respond to it.
  */
 
 import type { Cancel } from '../../base/clock.ts';
@@ -12,7 +12,10 @@ import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { DialedSocket } from '../sockets/frame-socket.ts';
 import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
 
-/** A node has 2 s to respond. Each tick adds an attempt. Ticks are counted, so a pause of this process costs only one. */
+/**
+ * A node has 2 s to respond. Each tick adds an attempt. Ticks are counted, so a pause of this process costs
+ * only one.
+ */
 const TICKS = 5;
 const TICK_MS = 400;
 /** After this many refused connections the exchange ends early. */

@@ -3,18 +3,22 @@ import type { LinkWarning } from './peer-links-types.ts';
 
 const REPEAT_MS = 30_000;
 /**
- * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because untrusted senders
- * can cause any number of different warnings.
+ * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because
+ * untrusted senders can cause any number of different warnings.
  */
 const MAX_CACHE_ENTRIES = 256;
 
-/** The maximum length of a warning. It equals the limit for a rejection's message (wire/messages/shared-shapes.ts). */
+/**
+ * The maximum length of a warning. It equals the limit for a rejection's message
+ * (wire/messages/shared-shapes.ts).
+ */
 const MAX_LENGTH = 4_096;
 /** Characters that move the cursor, color the screen or change the direction of the text. */
 const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
- * Replaces control characters in a warning. A warning may quote untrusted text from a peer, and is shown in terminals.
+ * Replaces control characters in a warning. A warning may quote untrusted text from a peer, and is shown in
+ * terminals.
  */
 export function sanitizeWarning(warning: LinkWarning): LinkWarning {
   const { peer, message } = warning;
@@ -25,7 +29,9 @@ function sanitizeText(text: string): string {
   return text.slice(0, MAX_LENGTH).replace(CONTROL_CHARACTERS, '\uFFFD');
 }
 
-/** Suppresses repeats of a warning for 30 s, because a failing connection is retried several times a second. */
+/**
+ * Suppresses repeats of a warning for 30 s, because a failing connection is retried several times a second.
+ */
 export class WarningFilter {
   readonly #reportedAt = new Map<string, number>();
 

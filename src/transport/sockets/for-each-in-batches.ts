@@ -1,6 +1,9 @@
 import type { Clock } from '../../base/clock.ts';
 
-/** How many items are handled before yielding to the event loop. A typical item, a certificate check, takes 0.2 ms. */
+/**
+ * How many items are handled before yielding to the event loop. A typical item, a certificate check, takes
+ * 0.2 ms.
+ */
 const ITEMS_PER_BATCH = 50;
 
 /** Calls `act` for each item, and yields to the event loop after every `ITEMS_PER_BATCH` items. */

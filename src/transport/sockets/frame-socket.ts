@@ -1,5 +1,6 @@
 /**
- * The subset of the WebSocket API that Quorate uses. Sockets of the `ws` library and simulated sockets implement it.
+ * The subset of the WebSocket API that Quorate uses. Sockets of the `ws` library and simulated sockets
+ * implement it.
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 
@@ -8,7 +9,10 @@ export interface FrameSocket {
   readonly bufferedAmount: number;
   /** The TCP or TLS stream of a real socket. Frames that are sent while it is corked share a system call. */
   readonly stream?: { cork(): void; uncork(): void };
-  /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
+  /**
+   * Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has
+   * failed.
+   */
   send(frame: Uint8Array, sent?: () => void): void;
   close(code: number, reason?: string): void;
   /** Destroys the connection immediately, without a close frame. The `close` event is still emitted. */
@@ -17,7 +21,10 @@ export interface FrameSocket {
   pause(): void;
   resume(): void;
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
-  /** `unfinished` reports how many bytes a partly received message occupies, and 0 once the message is complete. */
+  /**
+   * `unfinished` reports how many bytes a partly received message occupies, and 0 once the message is
+   * complete.
+   */
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /** `close` is emitted once for every connection. */
   on(event: 'close', listener: () => void): unknown;
@@ -29,8 +36,8 @@ export interface DialedSocket extends FrameSocket {
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /**
-   * `connected` is emitted when the TCP connection is established, and again after the TLS handshake. A simulated
-   * network does not emit it.
+   * `connected` is emitted when the TCP connection is established, and again after the TLS handshake. A
+   * simulated network does not emit it.
    */
   on(event: 'connected' | 'open' | 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -46,5 +53,7 @@ export interface UnexpectedResponse {
   readonly statusMessage?: string | undefined;
 }
 
-/** Connects to the peer port of a node. The returned socket emits no event before the function has returned. */
+/**
+ * Connects to the peer port of a node. The returned socket emits no event before the function has returned.
+ */
 export type DialPeer = (address: Endpoint, maxFrameBytes: number, id: string) => DialedSocket;

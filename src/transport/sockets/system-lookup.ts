@@ -1,7 +1,7 @@
 /**
- * Looks up the names of peers, also while two stalled look-ups hold both look-up threads of Node.js. A node that
- * starts has no last addresses to fall back on, and would otherwise reach no peer until the resolver gives up. The
- * command `getent` asks the same name service in a process of its own.
+ * Looks up the names of peers, also while two stalled look-ups hold both look-up threads of Node.js. A node
+ * that starts has no last addresses to fall back on, and would otherwise reach no peer until the resolver
+ * gives up. The command `getent` asks the same name service in a process of its own.
  */
 import { execFile } from 'node:child_process';
 import dns from 'node:dns';
@@ -43,7 +43,8 @@ function lookupWithGetent(...[host, options, callback]: Parameters<Lookup>): voi
   if (host.startsWith('-')) return lookupInThread(host, options, callback);
   try {
     execFile('getent', ['ahosts', host], { timeout: MAX_PROCESS_MS }, (error, lines) => {
-      // An error code that is a string means that the command could not be started. macOS and Windows do not have it.
+      // An error code that is a string means that the command could not be started. macOS and Windows do not
+      // have it.
       if (typeof error?.code === 'string') return lookupInThread(host, options, callback);
       const found = new Set(lines.match(/^\S+/gmu)?.filter((address) => isIP(address) !== 0));
       const addresses = Array.from(found, (address) => ({ address, family: isIP(address) }));

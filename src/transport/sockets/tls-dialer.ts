@@ -1,4 +1,6 @@
-/** Connects to other nodes over TLS, and closes connections to nodes whose certificate is no longer accepted. */
+/**
+ * Connects to other nodes over TLS, and closes connections to nodes whose certificate is no longer accepted.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, SecureContext } from 'node:tls';
 
@@ -12,8 +14,8 @@ export interface PeerTrust {
   /** Returns the current TLS context. Called for each new connection, because certificates may be renewed. */
   context(): SecureContext;
   /**
-   * Returns null if the certificate chain is accepted now, or else OpenSSL's error code. `chain` is the peer's
-   * certificate, followed by its intermediate CAs.
+   * Returns null if the certificate chain is accepted now, or else OpenSSL's error code. `chain` is the
+   * peer's certificate, followed by its intermediate CAs.
    */
   verifyChain(chain: readonly X509Certificate[]): string | null;
 }
@@ -27,12 +29,14 @@ export class TlsDialer {
   }
 
   /**
-   * Connects to the node `id` over TLS. Sends no request until the peer has presented a valid certificate for that id.
+   * Connects to the node `id` over TLS. Sends no request until the peer has presented a valid certificate for
+   * that id.
    */
   readonly dial: DialPeer = (address, maxFrameBytes, id) => {
     const socket = dial('wss', address, maxFrameBytes, {
       secureContext: this.#trust.context(),
-      // Check the node id in the certificate instead of the host name, because a node may run under any host name.
+      // Check the node id in the certificate instead of the host name, because a node may run under any host
+      // name.
       checkServerIdentity: (_host, certificate) => {
         const chain = toCertificateChain(certificate);
         const rejection =
@@ -46,7 +50,8 @@ export class TlsDialer {
   };
 
   /**
-   * Closes connections whose certificate is no longer accepted. Call this after the CA or the revocation list changed.
+   * Closes connections whose certificate is no longer accepted. Call this after the CA or the revocation list
+   * changed.
    */
   recheckCertificates(): void {
     for (const [socket, shown] of this.#chains) {
@@ -70,7 +75,9 @@ function checkNodeId(named: string | null, id: string): Error | undefined {
   return new QuorateError('WRONG_NODE', `the certificate was issued to ${whose}, not to ${id}`);
 }
 
-/** Returns the certificate followed by its issuers. The chain ends at the root CA, which is its own issuer. */
+/**
+ * Returns the certificate followed by its issuers. The chain ends at the root CA, which is its own issuer.
+ */
 function toCertificateChain(certificate: DetailedPeerCertificate | object): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let each = certificate; 'raw' in each && Buffer.isBuffer(each.raw); ) {

@@ -10,13 +10,16 @@ import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
 export interface TlsKeys {
   readonly cert: string;
   readonly key: string;
-  /** The certificate of the CA. Any certificate signed by this CA is accepted as proof of the name that it contains. */
+  /**
+   * The certificate of the CA. Any certificate signed by this CA is accepted as proof of the name that it
+   * contains.
+   */
   readonly ca: string;
 }
 
 /**
- * Returns the TLS options of a server. Session tickets are disabled, because a resumed session would skip the check
- * against the current certificates.
+ * Returns the TLS options of a server. Session tickets are disabled, because a resumed session would skip the
+ * check against the current certificates.
  */
 export function serverTlsOptions({
   keys,
@@ -49,12 +52,15 @@ interface CertificateNames {
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
-/** Node.js prints a name with unusual characters in quotes, and never with a comma. The length fits a principal. */
+/**
+ * Node.js prints a name with unusual characters in quotes, and never with a comma. The length fits a
+ * principal.
+ */
 const URI_NAME = /^URI:([a-z][a-z\d+.-]{0,30}:[!-~]{1,224})$/iu;
 
 /**
- * Returns the id of the node that could own the certificate. Returns null if it does not allow `server auth`. Many CAs
- * allow that for clients too, so only the id of a member makes it a node's.
+ * Returns the id of the node that could own the certificate. Returns null if it does not allow `server auth`.
+ * Many CAs allow that for clients too, so only the id of a member makes it a node's.
  */
 export function nodeIdFromCertificate({ subject, ext_key_usage: uses }: CertificateNames): string | null {
   const name = subject?.CN;
@@ -70,7 +76,10 @@ export function allowsClientAuth({ ext_key_usage: uses }: CertificateNames): boo
   return uses?.includes(CLIENT_AUTH) ?? true;
 }
 
-/** Returns the common name (as in etcd, the last of several), or else the SPIFFE id, or else the first URI name. */
+/**
+ * Returns the common name (as in etcd, the last of several), or else the SPIFFE id, or else the first URI
+ * name.
+ */
 function nameOfCertificate({ subject, subjectaltname = '' }: CertificateNames): string | null {
   const commonName = [subject?.CN ?? ''].flat().at(-1) ?? '';
   if (commonName !== '') return commonName;
@@ -100,11 +109,12 @@ export type CertificateCheckResult =
     };
 
 /**
- * Returns the certificate of the request's sender, as OpenSSL has checked it. OpenSSL does not tell which of the trusted
- * CAs has issued it; server/access/certificates/trust-store.ts finds that out.
+ * Returns the certificate of the request's sender, as OpenSSL has checked it. OpenSSL does not tell which of
+ * the trusted CAs has issued it; server/access/certificates/trust-store.ts finds that out.
  */
 export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
-  // Check `destroyed` first: on a closed socket `getPeerCertificate` returns null, although its type says otherwise.
+  // Check `destroyed` first: on a closed socket `getPeerCertificate` returns null, although its type says
+  // otherwise.
   if (!(socket instanceof TLSSocket) || socket.destroyed) return { kind: 'none' };
   const certificate = socket.getPeerCertificate();
   if (Object.keys(certificate).length === 0) return { kind: 'none' };

@@ -2,12 +2,14 @@ import { UINT53_BYTES, uint53FromHalves } from './uint53.ts';
 
 const NOTHING = new Uint8Array(0);
 
-/** Stands in place of the 2-byte length of a key that has this many bytes or more. A 4-byte length follows. */
+/**
+ * Stands in place of the 2-byte length of a key that has this many bytes or more. A 4-byte length follows.
+ */
 export const LONG_KEY_MARKER = 0xffff;
 
 /**
- * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the caller
- * checks `isComplete` once after the last field. Returned bytes are views of the input.
+ * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the
+ * caller checks `isComplete` once after the last field. Returned bytes are views of the input.
  *
  * Every node creates a reader for every write, so the reader avoids a DataView, which would double its cost.
  */
@@ -68,7 +70,9 @@ export class ByteReader {
     return this.#readBytes(this.byte());
   }
 
-  /** Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY_MARKER` and a 4-byte length. */
+  /**
+   * Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY_MARKER` and a 4-byte length.
+   */
   key(): Uint8Array {
     const length = this.uint16();
     if (length < LONG_KEY_MARKER) return this.#readBytes(length);

@@ -11,7 +11,10 @@ export class ByteWriter {
   #bytes: Uint8Array;
   #at = 0;
 
-  /** `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer grows. */
+  /**
+   * `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer
+   * grows.
+   */
   constructor(bytes: number) {
     this.#bytes = allocateUnsafe(bytes);
   }
@@ -48,7 +51,9 @@ export class ByteWriter {
     setUint53(this.#view(), at, value);
   }
 
-  /** Writes a signed 64-bit integer. Throws if the value does not fit, because it would silently wrap around. */
+  /**
+   * Writes a signed 64-bit integer. Throws if the value does not fit, because it would silently wrap around.
+   */
   int64(value: bigint): void {
     if (BigInt.asIntN(64, value) !== value) {
       throw invalidArgumentError(`${value} does not fit in 64 bits`);

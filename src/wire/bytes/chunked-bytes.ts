@@ -3,8 +3,8 @@ import { ByteReader } from './byte-reader.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Reads byte ranges from a stream that arrives in chunks. A range within one chunk is read in place. A range that spans
- * chunks is copied once, when all of it has arrived.
+ * Reads byte ranges from a stream that arrives in chunks. A range within one chunk is read in place. A range
+ * that spans chunks is copied once, when all of it has arrived.
  */
 export class ChunkedBytes {
   readonly #chunks: Uint8Array[] = [];
@@ -23,7 +23,10 @@ export class ChunkedBytes {
     this.#length += chunk.length;
   }
 
-  /** Returns a reader for the next `count` bytes. If they have not all arrived, returns null and reads nothing. */
+  /**
+   * Returns a reader for the next `count` bytes. If they have not all arrived, returns null and reads
+   * nothing.
+   */
   take(count: number): ByteReader | null {
     if (count > this.#length) return null;
     const chunk = this.#chunks[0] ?? NOTHING;

@@ -1,6 +1,6 @@
 /**
- * Converts between text and UTF-8. Jest's simulated browser (jsdom) lacks TextEncoder and TextDecoder, so there is a
- * slow fallback based on percent-encoding.
+ * Converts between text and UTF-8. Jest's simulated browser (jsdom) lacks TextEncoder and TextDecoder, so
+ * there is a slow fallback based on percent-encoding.
  */
 interface Encoder {
   encode(text: string): Uint8Array<ArrayBuffer>;
@@ -11,7 +11,10 @@ interface Decoder {
 }
 
 const REPLACEMENT = '\uFFFD';
-/** Matches the percent-encoded bytes of one UTF-8 character: a sequence of two to four bytes, or a single byte. */
+/**
+ * Matches the percent-encoded bytes of one UTF-8 character: a sequence of two to four bytes, or a single
+ * byte.
+ */
 const SEQUENCE = /%[cd].%[89ab].|%e.(?:%[89ab].){2}|%f.(?:%[89ab].){3}|%../gu;
 const needsFallback = typeof TextDecoder === 'undefined';
 

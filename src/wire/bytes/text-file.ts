@@ -1,17 +1,24 @@
-/** Reads text that people or their tools have written: settings, rules, certificates, secrets, transactions and keys. */
+/**
+ * Reads text that people or their tools have written: settings, rules, certificates, secrets, transactions
+ * and keys.
+ */
 import { lenientDecoder, strictDecoder } from './text-coders.ts';
 
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** Returns the encoding of a file that begins with `head`. UTF-16 needs a byte order mark, as PowerShell writes it. */
+/**
+ * Returns the encoding of a file that begins with `head`. UTF-16 needs a byte order mark, as PowerShell
+ * writes it.
+ */
 export function detectEncoding([first, second]: Uint8Array): TextEncoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 /**
- * Decodes a file, or a line of a file with this `encoding`. The result has no byte order mark, and its lines end with
- * `\n`. Returns null if the bytes are not text: a replaced character would silently change a key or a password.
+ * Decodes a file, or a line of a file with this `encoding`. The result has no byte order mark, and its lines
+ * end with `\n`. Returns null if the bytes are not text: a replaced character would silently change a key or
+ * a password.
  */
 export function decodeTextFile(
   bytes: Uint8Array,
@@ -31,7 +38,10 @@ export function decodePemFile(bytes: Uint8Array): string {
   return decodeTextFile(bytes) ?? lenientDecoder.decode(bytes);
 }
 
-/** Removes what a file adds to a single value, also by way of a variable: a byte order mark, and final line breaks. */
+/**
+ * Removes what a file adds to a single value, also by way of a variable: a byte order mark, and final line
+ * breaks.
+ */
 export function trimFileValue(text: string): string {
   return text.replaceAll(/^\uFEFF|[\r\n]+$/gu, '');
 }

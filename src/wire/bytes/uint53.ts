@@ -1,6 +1,6 @@
 /**
- * Encodes safe integers (up to 53 bits) as 8 big-endian bytes. Log indexes, terms, revisions and times use this format.
- * A number is written as two 32-bit halves, because converting it to a BigInt would be slow.
+ * Encodes safe integers (up to 53 bits) as 8 big-endian bytes. Log indexes, terms, revisions and times use
+ * this format. A number is written as two 32-bit halves, because converting it to a BigInt would be slow.
  */
 const TWO_32 = 0x1_0000_0000;
 /** The largest value that the upper 32 bits of a safe integer can have. */

@@ -1,9 +1,13 @@
 /**
- * Node.js cuts small buffers from shared blocks of `Buffer.poolSize` (64 KiB in Node.js 24, 8 KiB before), and each keeps
- * its whole block in memory. So bytes that wait in a queue or a cache, which counts their length, must not come from there.
+ * Node.js cuts small buffers from shared blocks of `Buffer.poolSize` (64 KiB in Node.js 24, 8 KiB before),
+ * and each keeps its whole block in memory. So bytes that wait in a queue or a cache, which counts their
+ * length, must not come from there.
  */
 
-/** Runs `task`, which must be synchronous. Each buffer that it allocates has its own memory, also within libraries. */
+/**
+ * Runs `task`, which must be synchronous. Each buffer that it allocates has its own memory, also within
+ * libraries.
+ */
 export function withoutPool<T>(task: () => T): T {
   const { poolSize } = Buffer;
   Buffer.poolSize = 0;
@@ -14,7 +18,10 @@ export function withoutPool<T>(task: () => T): T {
   }
 }
 
-/** Returns the bytes, or a copy if they are less than half of the memory that they keep and may be from the pool. */
+/**
+ * Returns the bytes, or a copy if they are less than half of the memory that they keep and may be from the
+ * pool.
+ */
 export function copyIfPooled(bytes: Uint8Array): Uint8Array {
   const retainedBytes = Math.min(bytes.buffer.byteLength, Buffer.poolSize);
   return 2 * bytes.length < retainedBytes ? withoutPool(() => Buffer.from(bytes)) : bytes;

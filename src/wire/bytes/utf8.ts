@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes UTF-8. Nearly all strings are short and ASCII, and for those a simple loop is faster than
- * TextEncoder and TextDecoder.
+ * Encodes and decodes UTF-8. Nearly all strings are short and ASCII, and for those a simple loop is faster
+ * than TextEncoder and TextDecoder.
  */
 import { strictDecoder } from './text-coders.ts';
 

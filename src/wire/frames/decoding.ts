@@ -1,4 +1,6 @@
-/** The limits and the result of decoding a frame. The SDK's type declarations need these, but not the decoder. */
+/**
+ * The limits and the result of decoding a frame. The SDK's type declarations need these, but not the decoder.
+ */
 
 export type DecodeResult<T> =
   | { readonly ok: true; readonly value: T }

@@ -1,6 +1,7 @@
 /**
- * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take much longer
- * than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128 comparisons each.
+ * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take
+ * much longer than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128
+ * comparisons each.
  */
 
 import type { DecodeResult, FrameLimits } from './decoding.ts';
@@ -9,13 +10,13 @@ import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 
 /**
- * Frames up to this size, in bytes, are decoded in place. A decoded message then points into its frame and keeps the
- * whole frame in memory. That is acceptable for a frame no larger than one socket receive buffer.
+ * Frames up to this size, in bytes, are decoded in place. A decoded message then points into its frame and
+ * keeps the whole frame in memory. That is acceptable for a frame no larger than one socket receive buffer.
  */
 const MAX_IN_PLACE_BYTES = 64 * 1024;
 /**
- * If a message takes less than `1 / MAX_RETAINED_RATIO` of a large frame, it is copied before decoding. Otherwise the
- * decoded message would point into the frame and keep all of it in memory.
+ * If a message takes less than `1 / MAX_RETAINED_RATIO` of a large frame, it is copied before decoding.
+ * Otherwise the decoded message would point into the frame and keep all of it in memory.
  */
 const MAX_RETAINED_RATIO = 4;
 
@@ -35,8 +36,8 @@ export interface DecodedBatch<T> {
 }
 
 /**
- * Estimates the extra decoding cost of a message that contains nested encoded data, such as a transaction, as a number
- * of list elements. `bytes` is the size of the message.
+ * Estimates the extra decoding cost of a message that contains nested encoded data, such as a transaction, as
+ * a number of list elements. `bytes` is the size of the message.
  */
 export type CostEstimator<T> = (message: T, bytes: number) => number;
 
@@ -86,7 +87,10 @@ export class IncrementalFrameDecoder<T> {
     return this.#remaining === 0;
   }
 
-  /** Decodes the next messages until their total decoding cost reaches `maxUs` microseconds. There may be none yet. */
+  /**
+   * Decodes the next messages until their total decoding cost reaches `maxUs` microseconds. There may be none
+   * yet.
+   */
   take(maxUs: number): DecodeResult<DecodedBatch<T>> {
     return tryDecode(() => {
       const messages: T[] = [];
@@ -105,7 +109,9 @@ export class IncrementalFrameDecoder<T> {
     });
   }
 
-  /** Checks a large frame against the limits in one quick pass, before its first message. Returns the cost. */
+  /**
+   * Checks a large frame against the limits in one quick pass, before its first message. Returns the cost.
+   */
   #validateOnce(): number {
     const validator = this.#validator;
     if (validator === null) return 0;
@@ -116,8 +122,8 @@ export class IncrementalFrameDecoder<T> {
   }
 
   /**
-   * Decodes the next message. Decoded byte fields are views of their input. So a small message in a large frame is
-   * copied first, to keep the message from retaining the whole frame.
+   * Decodes the next message. Decoded byte fields are views of their input. So a small message in a large
+   * frame is copied first, to keep the message from retaining the whole frame.
    */
   #decodeNextMessage(): T {
     if (this.#frame.length <= MAX_IN_PLACE_BYTES) return this.#shape.read(this.#reader);

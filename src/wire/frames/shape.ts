@@ -1,7 +1,7 @@
 /**
- * Defines shapes: schemas for the values in a message. A shape converts a value to MessagePack data, and validates it
- * when reading it back. It rejects missing fields, extra fields and values out of range. Each protocol codec is a table
- * with one shape per message, which the compiler checks against the message types.
+ * Defines shapes: schemas for the values in a message. A shape converts a value to MessagePack data, and
+ * validates it when reading it back. It rejects missing fields, extra fields and values out of range. Each
+ * protocol codec is a table with one shape per message, which the compiler checks against the message types.
  */
 import { isBytes } from '../bytes/is-bytes.ts';
 import type { WireReader } from './wire-reader.ts';
@@ -32,8 +32,9 @@ function describeWireValue(wire: WireValue): string {
 }
 
 /**
- * Returns the schema of an integer in [min, max]; both bounds must be safe integers. For numbers above 2^32 the decoder
- * accepts float64, which this library sends, as well as int64 and uint64, which clients in other languages send.
+ * Returns the schema of an integer in [min, max]; both bounds must be safe integers. For numbers above 2^32
+ * the decoder accepts float64, which this library sends, as well as int64 and uint64, which clients in other
+ * languages send.
  */
 export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<number> {
   return {
@@ -52,7 +53,10 @@ export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<n
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** The schema of a signed 64-bit integer. It is always decoded as a bigint, even if it was sent as a small integer. */
+/**
+ * The schema of a signed 64-bit integer. It is always decoded as a bigint, even if it was sent as a small
+ * integer.
+ */
 export const int64: Shape<bigint> = {
   toWire: (value) => value,
   read: (from) => {
@@ -73,7 +77,10 @@ export const bool: Shape<boolean> = {
 
 const BYTE_ORDER_MARK = '\ufeff';
 
-/** A string of at most `maxLength` characters. A leading byte order mark is rejected, as some decoders drop it. */
+/**
+ * A string of at most `maxLength` characters. A leading byte order mark is rejected, as some decoders drop
+ * it.
+ */
 export function text(maxLength: number): Shape<string> {
   return {
     toWire: (value) => value,
@@ -86,10 +93,12 @@ export function text(maxLength: number): Shape<string> {
   };
 }
 
-/** A byte string, read as a view of the frame. It needs no size limit of its own, because the frame has one. */
+/**
+ * A byte string, read as a view of the frame. It needs no size limit of its own, because the frame has one.
+ */
 export const bytes: Shape<Uint8Array> = {
-  // Copy a Uint8Array that comes from another JavaScript realm, because msgpackr would not encode it as bytes.
-  // `instanceof` cannot tell: the edge runtime of Next.js makes it true for the arrays of both realms.
+  // Copy a Uint8Array that comes from another JavaScript realm, because msgpackr would not encode it as
+  // bytes. `instanceof` cannot tell: the edge runtime of Next.js makes it true for the arrays of both realms.
   toWire: (value) =>
     Object.prototype.isPrototypeOf.call(Uint8Array.prototype, value) ? value : new Uint8Array(value),
   read: (from) => {
@@ -98,7 +107,9 @@ export const bytes: Shape<Uint8Array> = {
   },
 };
 
-/** Returns a schema that decodes like `shape`, but fails with `message` unless the value satisfies `isValid`. */
+/**
+ * Returns a schema that decodes like `shape`, but fails with `message` unless the value satisfies `isValid`.
+ */
 export function refine<T>(shape: Shape<T>, isValid: (value: T) => boolean, message: string): Shape<T> {
   return {
     toWire: shape.toWire,
@@ -118,8 +129,8 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
 }
 
 /**
- * Returns the schema of an optional field at the end of a tuple. The tuple ends before the first such field that is
- * missing, so the field takes no bytes then.
+ * Returns the schema of an optional field at the end of a tuple. The tuple ends before the first such field
+ * that is missing, so the field takes no bytes then.
  */
 export function optionalTrailing<T>(shape: Shape<T>): Shape<T> & Shape<T | undefined> {
   return {
@@ -130,8 +141,8 @@ export function optionalTrailing<T>(shape: Shape<T>): Shape<T> & Shape<T | undef
 }
 
 /**
- * Returns the schema of a list. Only the first `maxRead` items are decoded and the rest are skipped, which saves work
- * if the receiver will reject such a long list anyway.
+ * Returns the schema of a list. Only the first `maxRead` items are decoded and the rest are skipped, which
+ * saves work if the receiver will reject such a long list anyway.
  */
 export function list<T>(shape: Shape<T>, maxRead = Infinity): Shape<readonly T[]> {
   return {
@@ -149,8 +160,8 @@ export function list<T>(shape: Shape<T>, maxRead = Infinity): Shape<readonly T[]
 }
 
 /**
- * Returns the schema of a list that usually has one item. A single item is sent without the enclosing list. `shape`
- * must not encode an item as a list, or the decoder would mistake a single item for several.
+ * Returns the schema of a list that usually has one item. A single item is sent without the enclosing list.
+ * `shape` must not encode an item as a list, or the decoder would mistake a single item for several.
  */
 export function singleOrListShape<T>(shape: Shape<T>): Shape<readonly T[]> {
   const several = list(shape);
@@ -177,7 +188,10 @@ export function enumShape<T extends string>(...names: readonly T[]): Shape<T> {
 
 export type FieldShapes<T> = { readonly [K in keyof T]-?: Shape<T[K]> };
 
-/** Returns the schema of an object. The object is sent as a tuple of its field values, in the order of `fields`. */
+/**
+ * Returns the schema of an object. The object is sent as a tuple of its field values, in the order of
+ * `fields`.
+ */
 export function record<T extends object>(fields: FieldShapes<T>): Shape<T> {
   const columns = tupleFieldsOf(fields);
   return {
@@ -198,7 +212,10 @@ type VariantShapes<D extends string, U extends Discriminated<D>> = {
 
 type Discriminated<D extends string> = Readonly<Record<D, string>>;
 
-/** Returns the schema of a union that is discriminated by `type`. A value is sent as the tuple [tag, ...fields]. */
+/**
+ * Returns the schema of a union that is discriminated by `type`. A value is sent as the tuple [tag,
+ * ...fields].
+ */
 export function unionByTypeShape<U extends Discriminated<'type'>>(cases: VariantShapes<'type', U>): Shape<U> {
   return taggedUnionShape<'type', U>('type', cases);
 }
@@ -226,7 +243,8 @@ export function taggedUnionShape<D extends string, U extends Discriminated<D>>(
       const tag = from.read();
       const row = typeof tag === 'number' ? byTag.get(tag) : undefined;
       if (row === undefined) return throwMismatch('a known tag', tag);
-      // Assign the discriminant separately: a computed property name in an object literal is ten times as slow in V8.
+      // Assign the discriminant separately: a computed property name in an object literal is ten times as
+      // slow in V8.
       const value: Record<string, unknown> = {};
       value[by] = row.kind;
       return uncheckedCast<U>(readTupleFields(value, from, row.columns, length, 1));
@@ -254,8 +272,8 @@ function appendTupleFields(tuple: WireValue[], columns: readonly TupleField[], v
 }
 
 /**
- * Reads the remaining elements of a tuple into the fields of `value`. `length` is the tuple's length, and `read` is the
- * number of elements that the caller has already consumed.
+ * Reads the remaining elements of a tuple into the fields of `value`. `length` is the tuple's length, and
+ * `read` is the number of elements that the caller has already consumed.
  */
 function readTupleFields(
   value: Record<string, unknown>,
@@ -278,8 +296,8 @@ function readTupleFields(
 }
 
 /**
- * Casts an object to `T` without a check; the only type assertion in this file. The cast is safe because the types
- * `FieldShapes` and `VariantShapes` force each field's schema to match that field's type.
+ * Casts an object to `T` without a check; the only type assertion in this file. The cast is safe because the
+ * types `FieldShapes` and `VariantShapes` force each field's schema to match that field's type.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function uncheckedCast<T>(value: object): T {
@@ -287,7 +305,9 @@ function uncheckedCast<T>(value: object): T {
   return value as T;
 }
 
-/** Whether the keys are strictly ascending. Name-value pairs must be sent sorted, which rules out duplicates. */
+/**
+ * Whether the keys are strictly ascending. Name-value pairs must be sent sorted, which rules out duplicates.
+ */
 export function isAscending(keys: readonly string[] | readonly number[]): boolean {
   return keys.every((key, at) => {
     const before = keys[at - 1];

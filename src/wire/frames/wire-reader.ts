@@ -1,32 +1,37 @@
 /**
- * Reads MessagePack from untrusted senders. A five-byte list header can announce 4 billion elements, and nested headers
- * multiply that. So each announced length is checked against the frame's limits before memory is allocated. Maps,
- * extension types and non-integer numbers are rejected.
+ * Reads MessagePack from untrusted senders. A five-byte list header can announce 4 billion elements, and
+ * nested headers multiply that. So each announced length is checked against the frame's limits before memory
+ * is allocated. Maps, extension types and non-integer numbers are rejected.
  */
 import { readUtf8 } from '../bytes/utf8.ts';
 import type { WireValue } from './wire-value.ts';
 
 /**
- * Thrown for bytes that are not an acceptable MessagePack frame. `tryDecode` catches it and returns a failed result.
+ * Thrown for bytes that are not an acceptable MessagePack frame. `tryDecode` catches it and returns a failed
+ * result.
  */
 export class InvalidFrameError extends Error {
   override readonly name = 'InvalidFrameError';
 }
 
 /**
- * Maximum nesting depth of non-empty lists in a frame. The response to a simple read has five levels (frame, response,
- * result, records, record), and each of the 129 levels of a transaction adds two.
+ * Maximum nesting depth of non-empty lists in a frame. The response to a simple read has five levels (frame,
+ * response, result, records, record), and each of the 129 levels of a transaction adds two.
  */
 const MAX_DEPTH = 272;
 
 const TRUNCATED = 'the frame is truncated';
 
-/** Converts the bytes of one number. Most frames have a few numbers, and a `DataView` of each frame costs more. */
+/**
+ * Converts the bytes of one number. Most frames have a few numbers, and a `DataView` of each frame costs
+ * more.
+ */
 const SCRATCH = new DataView(new ArrayBuffer(8));
 
 /**
- * Reads the MessagePack values of a frame in order. Byte strings are returned as views of the frame, so they keep the
- * frame in memory unless the caller copies them. The methods throw `InvalidFrameError` for invalid input.
+ * Reads the MessagePack values of a frame in order. Byte strings are returned as views of the frame, so they
+ * keep the frame in memory unless the caller copies them. The methods throw `InvalidFrameError` for invalid
+ * input.
  */
 export class WireReader {
   readonly #bytes: Uint8Array;
@@ -73,7 +78,8 @@ export class WireReader {
   }
 
   /**
-   * Returns the first element of the next list without consuming it; null if the next value is not a non-empty list.
+   * Returns the first element of the next list without consuming it; null if the next value is not a
+   * non-empty list.
    */
   peekFirstElement(): WireValue {
     const { at, elements, depth } = this;
@@ -90,8 +96,8 @@ export class WireReader {
   }
 
   /**
-   * Begins a list and returns its length. The caller must call `leaveList` after the last element. Returns -1 and reads
-   * nothing if the next value is not a list.
+   * Begins a list and returns its length. The caller must call `leaveList` after the last element. Returns -1
+   * and reads nothing if the next value is not a list.
    */
   enterList(): number {
     if (!this.isAtList) return -1;
@@ -198,7 +204,8 @@ export class WireReader {
 
   #readFloatAsSafeInteger(): number {
     const value = this.#readIntoScratchView(8).getFloat64(0);
-    // Accept only safe integers. Negative zero is rejected too, because it would not survive being encoded again.
+    // Accept only safe integers. Negative zero is rejected too, because it would not survive being encoded
+    // again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
     throw new InvalidFrameError('unexpected float in a frame');
   }
@@ -241,8 +248,8 @@ export class WireReader {
   }
 
   /**
-   * Advances by `count` bytes and returns the offset at which they start. Throws `InvalidFrameError` if the frame is
-   * too short.
+   * Advances by `count` bytes and returns the offset at which they start. Throws `InvalidFrameError` if the
+   * frame is too short.
    */
   #advanceOffset(count: number): number {
     const at = this.#at;

@@ -3,13 +3,15 @@ import type { Bytes, KeyRange } from '../../kv/contract/operation-and-query-type
 /** Returns the range of all keys that begin with `prefix`; an empty prefix means all keys. */
 export function prefixRange(prefix: Bytes): KeyRange {
   const end = prefixEnd(prefix);
-  // An empty prefix needs no special case: an empty `start` is below every key, and an empty `end` means no bound.
+  // An empty prefix needs no special case: an empty `start` is below every key, and an empty `end` means no
+  // bound.
   return { start: prefix, end };
 }
 
 /**
- * Returns the smallest key that sorts after all keys that begin with `prefix`. It increments the last byte that is not
- * 0xff, and drops the bytes after it. If there is no such byte, it returns an empty key, which means no upper bound.
+ * Returns the smallest key that sorts after all keys that begin with `prefix`. It increments the last byte
+ * that is not 0xff, and drops the bytes after it. If there is no such byte, it returns an empty key, which
+ * means no upper bound.
  *
  *   prefix     result
  *   61 62      61 63
@@ -28,8 +30,9 @@ function prefixEnd(prefix: Bytes): Bytes {
 }
 
 /**
- * Returns the part of a range bound that counts toward the key size limit. The bound just after a key is that key followed
- * by a zero byte, so that byte is free. Otherwise no scan could continue after a key of the maximum size.
+ * Returns the part of a range bound that counts toward the key size limit. The bound just after a key is that
+ * key followed by a zero byte, so that byte is free. Otherwise no scan could continue after a key of the
+ * maximum size.
  */
 export function limitedPartOfBound(bound: Uint8Array): Uint8Array {
   return bound.at(-1) === 0 ? bound.subarray(0, -1) : bound;

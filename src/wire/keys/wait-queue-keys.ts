@@ -1,13 +1,13 @@
 /**
- * Builds the key prefixes of locks, elections and similar wait queues. Each waiter has a sequential key: a key made of
- * the queue's prefix and the revision that created the key. The code that creates sequential keys and the code that
- * lists them share these functions.
+ * Builds the key prefixes of locks, elections and similar wait queues. Each waiter has a sequential key: a
+ * key made of the queue's prefix and the revision that created the key. The code that creates sequential keys
+ * and the code that lists them share these functions.
  *
  *   lock jobs/nightly     ~lock/jobs/nightly#0000000000000042
  *   election primary      ~election/primary#0000000000000057
  *
- * Each prefix ends with #, which an escaped name cannot contain, so no prefix is a prefix of another. In a name, # is
- * escaped as %23 and % as %25.
+ * Each prefix ends with #, which an escaped name cannot contain, so no prefix is a prefix of another. In a
+ * name, # is escaped as %23 and % as %25.
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { encoder } from '../bytes/text-coders.ts';
@@ -38,22 +38,27 @@ export function checkWaitQueueName(kind: WaitQueueKind, name: string, namespace 
   throw invalidArgumentError(`${kind} "${name}" requires a UTF-8 namespace prefix`);
 }
 
-/** Returns the kind and the name of the wait queue that a key or prefix belongs to; null for any other key. */
+/**
+ * Returns the kind and the name of the wait queue that a key or prefix belongs to; null for any other key.
+ */
 export function parseWaitQueue(key: string): { readonly kind: WaitQueueKind; readonly name: string } | null {
   const [, word, escaped = ''] = /^~(\w+)\/([^#]+)#/u.exec(key) ?? [];
   const kind = WAIT_QUEUE_KINDS.find((each) => each === word);
   return kind === undefined ? null : { kind, name: escaped.replaceAll('%23', '#').replaceAll('%25', '%') };
 }
 
-/** Returns the words for a key in messages: `lock "nightly"` for a key of that lock, and else the key in quotes. */
+/**
+ * Returns the words for a key in messages: `lock "nightly"` for a key of that lock, and else the key in
+ * quotes.
+ */
 export function describeWaitQueue(key: string): string {
   const found = parseWaitQueue(key);
   return found === null ? `"${key}"` : `${found.kind} "${found.name}"`;
 }
 
 /**
- * Returns a waiter's key (its sequential key): the wait queue's prefix `waitQueue`, followed by the revision as 16
- * digits.
+ * Returns a waiter's key (its sequential key): the wait queue's prefix `waitQueue`, followed by the revision
+ * as 16 digits.
  */
 export function toSequentialKey(waitQueue: Bytes, revision: number): Bytes {
   return Uint8Array.from([

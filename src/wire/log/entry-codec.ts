@@ -1,7 +1,7 @@
 /**
- * The binary format of log entries. It is the same on disk and between nodes, so an entry is encoded only once. Entries
- * are concatenated without separators, and numbers are big-endian. The disk block or message that contains the entries
- * adds its own version and checksum.
+ * The binary format of log entries. It is the same on disk and between nodes, so an entry is encoded only
+ * once. Entries are concatenated without separators, and numbers are big-endian. The disk block or message
+ * that contains the entries adds its own version and checksum.
  *
  *   offset 0   kind    1 byte: 1 command, 2 no-op, 3 membership
  *          1   index   8 bytes
@@ -9,8 +9,9 @@
  *         17   length  4 bytes
  *         21   data    a command's opaque bytes; a no-op's term id in 4 bytes; or a membership (membership-codec.ts)
  *
- * Decoding never copies: the `data` of a command is a view of the input. The decoder never throws, and its allocations
- * are proportional to the input's size. It returns null unless the bytes are a contiguous run of log entries.
+ * Decoding never copies: the `data` of a command is a view of the input. The decoder never throws, and its
+ * allocations are proportional to the input's size. It returns null unless the bytes are a contiguous run of
+ * log entries.
  */
 
 import { sumBy } from '../../base/sum.ts';
@@ -39,8 +40,8 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * Encodes the entries into `target` at `offset`, and returns the offset after the last entry. `target` must have room
- * for `encodedEntriesBytes(entries)` bytes there.
+ * Encodes the entries into `target` at `offset`, and returns the offset after the last entry. `target` must
+ * have room for `encodedEntriesBytes(entries)` bytes there.
  */
 export function encodeEntriesInto(target: Uint8Array, offset: number, entries: readonly Entry[]): number {
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
@@ -58,8 +59,8 @@ export function encodeEntriesInto(target: Uint8Array, offset: number, entries: r
 }
 
 /**
- * Decodes a run of log entries. Returns null if any bytes are malformed, if the indexes have a gap, or if a term is
- * lower than the term before it (Raft §5.3).
+ * Decodes a run of log entries. Returns null if any bytes are malformed, if the indexes have a gap, or if a
+ * term is lower than the term before it (Raft §5.3).
  */
 export function decodeEntries(bytes: Uint8Array): readonly Entry[] | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,7 +1,7 @@
 /**
- * The format of an envelope, which is the data of one command entry in the log. It holds a batch of client requests and
- * one timestamp from the leader (cluster time). A request is identified by the index of its entry and its position in
- * the envelope. Each sender is stored once. Numbers are big-endian:
+ * The format of an envelope, which is the data of one command entry in the log. It holds a batch of client
+ * requests and one timestamp from the leader (cluster time). A request is identified by the index of its
+ * entry and its position in the envelope. Each sender is stored once. Numbers are big-endian:
  *
  *   offset 0   format version   1 byte, now 3
  *          1   kind             1 byte, now 1 (requests)
@@ -13,8 +13,9 @@
  *                               4 bytes index into the senders,
  *                               4 bytes operation length, operation
  *
- * The client encodes an operation once. Every node stores those bytes unchanged, and decodes them when it applies the
- * entry. Operations are validated before they enter the log, so a malformed envelope is a bug, and the decoder throws.
+ * The client encodes an operation once. Every node stores those bytes unchanged, and decodes them when it
+ * applies the entry. Operations are validated before they enter the log, so a malformed envelope is a bug,
+ * and the decoder throws.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { CommittedRequest } from '../../kv/contract/request.ts';
@@ -29,8 +30,8 @@ export interface Envelope {
 }
 
 /**
- * A request whose operation is still in the client's encoding. Those bytes may begin with the client's acknowledgement
- * of earlier responses (acknowledged-operation.ts).
+ * A request whose operation is still in the client's encoding. Those bytes may begin with the client's
+ * acknowledgement of earlier responses (acknowledged-operation.ts).
  */
 export interface EncodedRequest {
   readonly session: bigint;
@@ -57,8 +58,8 @@ const PRINCIPAL_HEADER_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
 
 /**
- * Limits that accept any size, for decoding log entries. An operation's sizes were checked before it entered the log,
- * and the configured limits may have changed since.
+ * Limits that accept any size, for decoding log entries. An operation's sizes were checked before it entered
+ * the log, and the configured limits may have changed since.
  */
 export const NO_SIZE_LIMITS = {
   maxKeyBytes: Number.MAX_SAFE_INTEGER,
@@ -66,8 +67,8 @@ export const NO_SIZE_LIMITS = {
 };
 
 /**
- * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's name,
- * although the entry stores that name only once for all requests of the client.
+ * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's
+ * name, although the entry stores that name only once for all requests of the client.
  */
 export function maxEncodedRequestBytes(request: EncodedRequest): number {
   return (
@@ -80,8 +81,9 @@ function senderText({ principal, credential }: Sender): string {
 }
 
 /**
- * Encodes requests as the data of one log entry. `weights` is the leader's setting for the clients' quota weights. The
- * weights are stored in the entry, so that every node enforces the same quotas regardless of its own settings.
+ * Encodes requests as the data of one log entry. `weights` is the leader's setting for the clients' quota
+ * weights. The weights are stored in the entry, so that every node enforces the same quotas regardless of its
+ * own settings.
  */
 export function encodeEnvelope(
   clusterTimeMs: number,
@@ -123,7 +125,10 @@ interface NumberedSender extends Sender {
   readonly number: number;
 }
 
-/** Numbers the distinct senders from 0, in the order of their first requests. `numbers` has one for each request. */
+/**
+ * Numbers the distinct senders from 0, in the order of their first requests. `numbers` has one for each
+ * request.
+ */
 function indexSenders(requests: readonly Sender[]): {
   readonly senders: ReadonlyMap<string, NumberedSender>;
   readonly numbers: readonly number[];

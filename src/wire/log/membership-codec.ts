@@ -1,6 +1,6 @@
 /**
- * The binary format of a cluster membership in a log entry. Counts are 2 bytes, big-endian. Strings are UTF-8 with a
- * 1-byte length prefix.
+ * The binary format of a cluster membership in a log entry. Counts are 2 bytes, big-endian. Strings are UTF-8
+ * with a 1-byte length prefix.
  *
  *   voters, outgoing, learners    each a count, then ids in ascending order; outgoing is the old voters (Raft §6)
  *   roster                        a count, then the id and address of each member, ascending by id
@@ -12,9 +12,9 @@
  *   registrations                 a count, then for each: its number; its name, or an empty string; 1 for a replica, else
  *                                 0 (1 byte); a count and its peer URLs. Ascending by number
  *
- * Parts at the end are omitted while they are not in use: the roster and the invited names until the first membership
- * change, and the feature level until it is first raised. If zones follow a level that was never raised, it is 0.
- * If registrations follow and there is no placement, a count of 0 stands in its place.
+ * Parts at the end are omitted while they are not in use: the roster and the invited names until the first
+ * membership change, and the feature level until it is first raised. If zones follow a level that was never
+ * raised, it is 0. If registrations follow and there is no placement, a count of 0 stands in its place.
  */
 import type { MemberRecord, Membership, Placement, Registration } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
@@ -200,7 +200,9 @@ function readId(from: ByteReader): MemberId {
   return asMemberId(readText(from));
 }
 
-/** Reads a length-prefixed string. Returns '' if it is truncated or not UTF-8; `decodeMembership` rejects ''. */
+/**
+ * Reads a length-prefixed string. Returns '' if it is truncated or not UTF-8; `decodeMembership` rejects ''.
+ */
 function readText(from: ByteReader): string {
   try {
     return strictDecoder.decode(from.bytes8());

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the messages between a client and a node. Each message type has one entry in the tables below,
- * which lists its fields in wire order. See docs/reference/protocol.md.
+ * Encodes and decodes the messages between a client and a node. Each message type has one entry in the tables
+ * below, which lists its fields in wire order. See docs/reference/protocol.md.
  */
 
 import { MAX_CLIENT_FRAME_ELEMENTS } from '../defaults.ts';
@@ -55,15 +55,17 @@ import {
   response,
 } from './shared-shapes.ts';
 
-/** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
+/**
+ * The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection.
+ */
 const requestId = integer(1, 2 ** 32 - 1);
 const timeoutMs = integer(0, 2 ** 31 - 1);
 const level: Shape<ReadLevel> = enumShape<ReadLevel>('linearizable', 'local', 'bounded');
 const plainLevel = enumShape<Extract<RequestedReadLevel, string>>('linearizable', 'local');
 const bound = record<Exclude<RequestedReadLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
 /**
- * The schema of a read's consistency level. `linearizable` and `local` are sent as numbers. A bounded-staleness level
- * is sent as a tuple that holds the maximum staleness.
+ * The schema of a read's consistency level. `linearizable` and `local` are sent as numbers. A
+ * bounded-staleness level is sent as a tuple that holds the maximum staleness.
  */
 const requestedLevel: Shape<RequestedReadLevel> = {
   toWire: (value) => (typeof value === 'string' ? plainLevel.toWire(value) : bound.toWire(value)),
@@ -133,8 +135,8 @@ const clientMessageEncoder = clientMessageShape(
   }),
 );
 /**
- * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a bundler can drop
- * the operation decoders from a browser build.
+ * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a
+ * bundler can drop the operation decoders from a browser build.
  */
 const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(/* @__PURE__ */ queryShape(decodeReadTxn));
 
@@ -180,7 +182,10 @@ export function encodeClientMessages(messages: readonly ClientMessage[]): Uint8A
   return packFrame(messages, clientMessageEncoder);
 }
 
-/** Decodes all messages of a client's frame. On failure, returns the reason; the connection must then be closed. */
+/**
+ * Decodes all messages of a client's frame. On failure, returns the reason; the connection must then be
+ * closed.
+ */
 export function decodeClientFrame(
   frame: Uint8Array,
   frameLimits: FrameLimits,
@@ -189,8 +194,8 @@ export function decodeClientFrame(
 }
 
 /**
- * Opens a client's frame for decoding in parts, so that a large frame does not block the node. A request with an
- * invalid field becomes an `InvalidRequest`, and the frame's other messages are decoded as usual.
+ * Opens a client's frame for decoding in parts, so that a large frame does not block the node. A request with
+ * an invalid field becomes an `InvalidRequest`, and the frame's other messages are decoded as usual.
  */
 export function createClientFrameDecoder(
   frame: Uint8Array,
@@ -225,9 +230,9 @@ function invalidRequest(id: number, error: unknown): InvalidRequest {
 }
 
 /**
- * Constants for estimating the cost of decoding a transaction from its size. `TXN_ITEM_BYTES` is the typical encoded
- * size of one comparison or step. `TXN_ITEM_COST` is the time to decode and check one of them, in units of the time to
- * decode one MessagePack list element.
+ * Constants for estimating the cost of decoding a transaction from its size. `TXN_ITEM_BYTES` is the typical
+ * encoded size of one comparison or step. `TXN_ITEM_COST` is the time to decode and check one of them, in
+ * units of the time to decode one MessagePack list element.
  */
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;

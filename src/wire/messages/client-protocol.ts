@@ -1,7 +1,7 @@
 /**
- * The types of the messages between a client and a node (WebSocket subprotocol `quorate.client.v1`). A frame is a
- * MessagePack array of messages, so all messages of one event-loop turn can share a frame. Each message is a tuple that
- * begins with its type. client-codec.ts defines the tuples and validates them.
+ * The types of the messages between a client and a node (WebSocket subprotocol `quorate.client.v1`). A frame
+ * is a MessagePack array of messages, so all messages of one event-loop turn can share a frame. Each message
+ * is a tuple that begins with its type. client-codec.ts defines the tuples and validates them.
  */
 import type {
   AnyQuery,
@@ -43,19 +43,20 @@ export { isMetadata, variableBytesOf } from '../../ops/queries.ts';
 export { responseBytes } from '../../ops/response-size.ts';
 
 /**
- * The id that a client gives a request, from 1 to 2^32-1. It must be unique among the connection's pending requests.
+ * The id that a client gives a request, from 1 to 2^32-1. It must be unique among the connection's pending
+ * requests.
  */
 export type RequestId = number;
 
 /**
- * The consistency level of a read: strongly consistent (`linearizable`), with limited staleness (`bounded`), or with
- * any staleness (`local`).
+ * The consistency level of a read: strongly consistent (`linearizable`), with limited staleness (`bounded`),
+ * or with any staleness (`local`).
  */
 export type ReadLevel = 'linearizable' | 'local' | 'bounded';
 
 /**
- * The consistency level that a client requests for a read. A bounded-staleness read is requested by giving the maximum
- * staleness.
+ * The consistency level that a client requests for a read. A bounded-staleness read is requested by giving
+ * the maximum staleness.
  */
 export type RequestedReadLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxStalenessMs: number };
 
@@ -73,7 +74,10 @@ export type ClientMessage =
       /** True if the client has lost all its connections, so that it could not renew its leases until now. */
       readonly isReconnecting?: boolean;
     }
-  /** A write request. `operation` is already encoded (operation-codec.ts). `session` is 0n if there is no session. */
+  /**
+   * A write request. `operation` is already encoded (operation-codec.ts). `session` is 0n if there is no
+   * session.
+   */
   | {
       readonly type: 'write';
       readonly id: RequestId;
@@ -94,9 +98,9 @@ export type ClientMessage =
   /** Cancels a pending request or a watch. The node may drop a canceled write that is not in the log yet. */
   | { readonly type: 'cancel'; readonly id: RequestId }
   /**
-   * Starts a watch on a range of keys from revision `from` on, which may be in the future. For flow control, the node
-   * sends up to `creditBytes` of events and then waits for a `credit` message. So the node does not buffer events for a
-   * client that has stopped reading.
+   * Starts a watch on a range of keys from revision `from` on, which may be in the future. For flow control,
+   * the node sends up to `creditBytes` of events and then waits for a `credit` message. So the node does not
+   * buffer events for a client that has stopped reading.
    */
   | {
       readonly type: 'watch';
@@ -108,20 +112,26 @@ export type ClientMessage =
       /** Whether events contain the previous record. */
       readonly previous: boolean;
       /**
-       * Interval between `progress` messages while the watch is idle, in milliseconds. With 0, the node sends only the
-       * initial `progress` message.
+       * Interval between `progress` messages while the watch is idle, in milliseconds. With 0, the node sends
+       * only the initial `progress` message.
        */
       readonly progressMs: number;
       readonly creditBytes: number;
     }
-  /** Flow control: the client has processed `bytes` bytes of a watch's events, so the node may send that many more. */
+  /**
+   * Flow control: the client has processed `bytes` bytes of a watch's events, so the node may send that many
+   * more.
+   */
   | { readonly type: 'credit'; readonly id: RequestId; readonly bytes: number }
-  /** Requests an extra `progress` message, to be sent as soon as the watch has received all changes so far. */
+  /**
+   * Requests an extra `progress` message, to be sent as soon as the watch has received all changes so far.
+   */
   | { readonly type: 'requestProgress'; readonly id: RequestId }
   | { readonly type: 'ping'; readonly nonce: number };
 
 /**
- * Stands for a read, write or watch whose id could be decoded, but not its other fields. The node fails that request.
+ * Stands for a read, write or watch whose id could be decoded, but not its other fields. The node fails that
+ * request.
  */
 export interface InvalidRequest {
   readonly type: 'invalid';
@@ -148,7 +158,10 @@ export type ServerMessage =
       readonly limits: ClientLimits;
       /** The revision that the node has applied. */
       readonly revision: Revision;
-      /** The ids of the clusters that this one has replaced by recoveries. Their clients must switch to this one. */
+      /**
+       * The ids of the clusters that this one has replaced by recoveries. Their clients must switch to this
+       * one.
+       */
       readonly originalClusters: readonly string[];
     }
   | {
@@ -165,7 +178,8 @@ export type ServerMessage =
       /** The consistency level at which the read was served. */
       readonly level: ReadLevel;
       /**
-       * Upper bound on the result's staleness, in milliseconds; 0 for a linearizable read, -1 if unknown (local read).
+       * Upper bound on the result's staleness, in milliseconds; 0 for a linearizable read, -1 if unknown
+       * (local read).
        */
       readonly ageMs: number;
       readonly result: AnyQueryResult;
@@ -180,29 +194,35 @@ export type ServerMessage =
       readonly details: ErrorDetails;
     }
   /**
-   * Confirms that the watch is established, and that all its changes up to `revision` were sent. Repeated every
-   * `progressMs` while the watch is idle.
+   * Confirms that the watch is established, and that all its changes up to `revision` were sent. Repeated
+   * every `progressMs` while the watch is idle.
    */
   | { readonly type: 'progress'; readonly id: RequestId; readonly revision: Revision }
   /**
-   * The changes that one revision made in a watch's range. If they are too large for one message, they are split across
-   * several messages, and all but the last have `more` set.
+   * The changes that one revision made in a watch's range. If they are too large for one message, they are
+   * split across several messages, and all but the last have `more` set.
    */
   | {
       readonly type: 'events';
-      /** The ids of the watches on this connection that these events are for. One message can serve several watches. */
+      /**
+       * The ids of the watches on this connection that these events are for. One message can serve several
+       * watches.
+       */
       readonly ids: readonly RequestId[];
       readonly revision: Revision;
       readonly more: boolean;
       /**
-       * The events, encoded once for all watches (watch-events.ts). Their size counts against each watch's flow-control
-       * window (`creditBytes`).
+       * The events, encoded once for all watches (watch-events.ts). Their size counts against each watch's
+       * flow-control window (`creditBytes`).
        */
       readonly events: Bytes;
     }
   /** Sent whenever the leader, the members or the health of the node's disk change. */
   | { readonly type: 'topology'; readonly topology: Topology }
-  /** The node is shutting down. It still responds to pending requests, but new requests must go to another node. */
+  /**
+   * The node is shutting down. It still responds to pending requests, but new requests must go to another
+   * node.
+   */
   | { readonly type: 'goodbye' }
   /** The response to `ping`, with the revision that the node has applied. */
   | { readonly type: 'pong'; readonly nonce: number; readonly revision: Revision };
@@ -211,8 +231,8 @@ export interface Topology {
   readonly term: number;
   readonly leader: string | null;
   /**
-   * The index of the log entry that defines these members; 0 for the initial members. Of two member lists, the list
-   * with the higher index is newer.
+   * The index of the log entry that defines these members; 0 for the initial members. Of two member lists,
+   * the list with the higher index is newer.
    */
   readonly membersIndex: number;
   readonly members: readonly TopologyMember[];

@@ -15,7 +15,9 @@ export type MemberChange =
   | { readonly type: 'remove'; readonly id: string }
   | { readonly type: 'promote'; readonly id: string }
   | { readonly type: 'update'; readonly id: string; readonly peerUrls: readonly string[] }
-  /** Sets the placement, or clears it. The voters follow later (server/loop/leader/placement-reconciler.ts). */
+  /**
+   * Sets the placement, or clears it. The voters follow later (server/loop/leader/placement-reconciler.ts).
+   */
   | { readonly type: 'place'; readonly placement: Placement | null };
 
 /** The values of `details.reason` in the error of a rejected change. etcd has an error for each. */

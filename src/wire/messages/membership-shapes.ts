@@ -76,10 +76,10 @@ const registrationList = refine(
 const featureLevel = nullable(count);
 
 /**
- * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership change,
- * the members' addresses and the names of invited nodes are appended. The cluster's feature level (its format version)
- * is appended once it has been raised. If zones are in use, they follow the level, which may then be nil.
- * Registrations follow the zones, which may then be nil too.
+ * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership
+ * change, the members' addresses and the names of invited nodes are appended. The cluster's feature level
+ * (its format version) is appended once it has been raised. If zones are in use, they follow the level, which
+ * may then be nil. Registrations follow the zones, which may then be nil too.
  */
 export const membership: Shape<Membership> = {
   toWire: (value) => {

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the messages between nodes. Each message type has one entry in the tables below, which lists its
- * fields in wire order.
+ * Encodes and decodes the messages between nodes. Each message type has one entry in the tables below, which
+ * lists its fields in wire order.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
@@ -51,7 +51,10 @@ const PIECE_TAG = 30;
 
 const position: Shape<LogPosition> = record<LogPosition>({ index: count, term: count });
 
-/** Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all followers. */
+/**
+ * Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all
+ * followers.
+ */
 const entries: Shape<readonly Entry[]> = {
   toWire: (value) => (value.length === 0 ? null : bytes.toWire(encodeEntriesCached(value))),
   read: (from) => {
@@ -63,8 +66,9 @@ const entries: Shape<readonly Entry[]> = {
 };
 
 /**
- * Cache of encoded log entries, keyed by the array of entries. Raft passes the same array for all followers that are at
- * the same log position, so the entries are encoded once. The bytes are garbage collected with the array.
+ * Cache of encoded log entries, keyed by the array of entries. Raft passes the same array for all followers
+ * that are at the same log position, so the entries are encoded once. The bytes are garbage collected with
+ * the array.
  */
 const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
 
@@ -79,8 +83,8 @@ function encodeEntriesCached(slice: readonly Entry[]): Uint8Array {
 const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevLogIndex: count, hint: position });
 
 /**
- * The schema of a follower's response to an append. Success is sent as the match index. A rejection is sent as the
- * tuple [prevLogIndex, hint], where `hint` is the log position from which the leader should retry.
+ * The schema of a follower's response to an append. Success is sent as the match index. A rejection is sent
+ * as the tuple [prevLogIndex, hint], where `hint` is the log position from which the leader should retry.
  */
 const appendResult: Shape<AppendResponse['result']> = {
   toWire: (result) => (result.accepted ? result.matchIndex : rejected.toWire(result)),
@@ -160,8 +164,8 @@ const recoveryOrigin = record<RecoveryOrigin>({
 const firstRules = text(Math.ceil(MAX_INITIAL_RULES_BYTES / 3) * 4);
 
 /**
- * The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one, or by nil and
- * the first rules.
+ * The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one, or
+ * by nil and the first rules.
  */
 const genesis: Shape<Genesis> = {
   toWire: (value) => [
@@ -217,15 +221,17 @@ const settings: Shape<Readonly<Record<string, string>>> = {
 };
 
 /**
- * The requests that a follower forwards to the leader. Within one message, each client's identity is sent only once,
- * and later requests refer to it by index.
+ * The requests that a follower forwards to the leader. Within one message, each client's identity is sent
+ * only once, and later requests refer to it by index.
  */
 const forwardedRequests: Shape<readonly EncodedRequest[]> = {
   toWire: (requests) => requestListShape(internedPrincipalShape()).toWire(requests),
   read: (from) => requestListShape(internedPrincipalShape()).read(from),
 };
 
-/** The id of a credential. It must be ASCII without spaces, because the log counts its characters as bytes. */
+/**
+ * The id of a credential. It must be ASCII without spaces, because the log counts its characters as bytes.
+ */
 const credential: Shape<string> = {
   toWire: (value) => value,
   read: (from) => {
@@ -249,8 +255,8 @@ function requestListShape(principal: Shape<Principal>): Shape<readonly EncodedRe
 }
 
 /**
- * Returns a stateful schema for the client identities in one message. It sends an identity as a string the first time,
- * and as an index after that.
+ * Returns a stateful schema for the client identities in one message. It sends an identity as a string the
+ * first time, and as an index after that.
  */
 function internedPrincipalShape(): Shape<Principal> {
   const indexes = new Map<Principal, number>();
@@ -290,8 +296,9 @@ const forwardRejected = record<Omit<ForwardRejected, 'accepted'>>({
 });
 
 /**
- * The result of a forwarded request. It is [term, index, position in the entry] if the leader appended the request to
- * its log, and [code, message, outcome] otherwise. The type of the first element distinguishes the two.
+ * The result of a forwarded request. It is [term, index, position in the entry] if the leader appended the
+ * request to its log, and [code, message, outcome] otherwise. The type of the first element distinguishes the
+ * two.
  */
 const forwardResult: Shape<ForwardResult> = {
   toWire: (result) => (result.accepted ? accepted.toWire(result) : forwardRejected.toWire(result)),
@@ -448,7 +455,10 @@ export function encodeTransientPeerFrame(messages: readonly PeerMessage[]): Uint
   return packTransientFrame(messages, peerMessage);
 }
 
-/** Encodes a frame with one piece of less than 64 KiB. It copies the bytes once, and msgpackr would copy them twice. */
+/**
+ * Encodes a frame with one piece of less than 64 KiB. It copies the bytes once, and msgpackr would copy them
+ * twice.
+ */
 export function encodeFragment(piece: Extract<PeerMessage, { type: 'piece' }>): Uint8Array {
   const { length } = piece.bytes;
   // MessagePack: a list of one list of three, which are the tag, "bin 16", and true or false.
@@ -460,14 +470,16 @@ export function encodeFragment(piece: Extract<PeerMessage, { type: 'piece' }>): 
   return frame;
 }
 
-/** Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed. */
+/**
+ * Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed.
+ */
 export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): DecodeResult<PeerMessage[]> {
   return unpackFrame(frame, peerMessage, limits);
 }
 
 /**
- * Returns the feature levels in the first frame of a peer, whatever its other fields are; null if it names none. In
- * every version, they are the first two fields of a hello and the last two of a join request.
+ * Returns the feature levels in the first frame of a peer, whatever its other fields are; null if it names
+ * none. In every version, they are the first two fields of a hello and the last two of a join request.
  */
 export function peekFeatureLevels(frame: Uint8Array, limits: FrameLimits): VersionRange | null {
   const first = tryDecode(() => readFrameHeader(frame, limits).reader.read());

@@ -1,7 +1,7 @@
 /**
- * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v5`). Frames have the same format as in
- * the client protocol. Each side first sends `hello`, and no other message is processed until both `hello`s are
- * accepted (transport/peers/handshake.ts).
+ * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v5`). Frames have the same
+ * format as in the client protocol. Each side first sends `hello`, and no other message is processed until
+ * both `hello`s are accepted (transport/peers/handshake.ts).
  */
 
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
@@ -29,33 +29,45 @@ export type PeerMessage =
   /** Sent before closing a connection, with the reason. */
   | { readonly type: 'reject'; readonly code: ErrorCode; readonly message: string }
   /**
-   * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a member yet, it
-   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver responds with
-   * `admitted` if the sender is a member, or `reject` if not. The connection is then closed. Members forward a new
-   * node's request to each other, so that it reaches the leader.
+   * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a
+   * member yet, it has had no leader for a long time, or the receiver is a member that is not connected. The
+   * receiver responds with `admitted` if the sender is a member, or `reject` if not. The connection is then
+   * closed. Members forward a new node's request to each other, so that it reaches the leader.
    */
   | JoinRequest
-  /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
+  /**
+   * Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver.
+   */
   | {
       readonly type: 'admitted';
       readonly genesis: Genesis;
       readonly membership: Membership;
       readonly index: LogIndex;
-      /** The last client addresses that the sender knows. A new node cannot ask a member that is down for its own. */
+      /**
+       * The last client addresses that the sender knows. A new node cannot ask a member that is down for its
+       * own.
+       */
       readonly clients: readonly NamedAddress[];
     }
-  /** Handles a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The receiver must retire. */
+  /**
+   * Handles a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The
+   * receiver must retire.
+   */
   | { readonly type: 'recoveredCluster'; readonly genesis: Genesis }
   | PeerStatus
   | ClusterInitMessage
   /**
-   * Carries the cluster's bootstrapping record: its id and first voters. When a cluster is created, the node with the
-   * smallest id sends this message to every voter. Later, any member sends it to voters that missed it.
+   * Carries the cluster's bootstrapping record: its id and first voters. When a cluster is created, the node
+   * with the smallest id sends this message to every voter. Later, any member sends it to voters that missed
+   * it.
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
   | { readonly type: 'raft'; readonly message: Message }
   | LogHistoryMessage
-  /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
+  /**
+   * A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one
+   * message.
+   */
   | {
       readonly type: 'forward';
       readonly batch: number;
@@ -64,11 +76,14 @@ export type PeerMessage =
       readonly maxDelayMs: number;
     }
   /**
-   * Responds to `forward` with one result per request, in order: the request's position in the leader's log, or why it was
-   * rejected.
+   * Responds to `forward` with one result per request, in order: the request's position in the leader's log,
+   * or why it was rejected.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
-  /** An administrative request on behalf of a client. The receiver never forwards it. `request` is a random id. */
+  /**
+   * An administrative request on behalf of a client. The receiver never forwards it. `request` is a random
+   * id.
+   */
   | {
       readonly type: 'adminRequest';
       readonly request: string;
@@ -78,46 +93,53 @@ export type PeerMessage =
       readonly timeoutMs: number;
     }
   | { readonly type: 'adminResponse'; readonly request: string; readonly result: AdminResult }
-  /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
+  /**
+   * A follower asks the leader for a read index. One request covers all reads that are waiting when it is
+   * sent.
+   */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
   /**
-   * Asks a peer for a snapshot, because log entries that the sender needs were compacted. The snapshot must include the
-   * log index `minIndex`; the peer creates a new snapshot if necessary. `partialIds` lists the snapshots that the
-   * sender has partly downloaded. The response is a `snapshot` message.
+   * Asks a peer for a snapshot, because log entries that the sender needs were compacted. The snapshot must
+   * include the log index `minIndex`; the peer creates a new snapshot if necessary. `partialIds` lists the
+   * snapshots that the sender has partly downloaded. The response is a `snapshot` message.
    */
   | { readonly type: 'snapshotRequest'; readonly partialIds: readonly string[]; readonly minIndex: LogIndex }
   /**
-   * Responds to `snapshotRequest` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
-   * snapshot that the requester has partly downloaded, and otherwise offers its newest snapshot.
+   * Responds to `snapshotRequest` with a snapshot's manifest; null if the sender has no snapshot. The sender
+   * prefers a snapshot that the requester has partly downloaded, and otherwise offers its newest snapshot.
    */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
   /**
-   * Requests one part of a snapshot. A snapshot consists of checksummed chunks, and each chunk is sent in four parts,
-   * because larger messages would delay heartbeats. The requests are served in order.
+   * Requests one part of a snapshot. A snapshot consists of checksummed chunks, and each chunk is sent in
+   * four parts, because larger messages would delay heartbeats. The requests are served in order.
    */
   | { readonly type: 'partRequest'; readonly id: string; readonly part: number }
-  /** A part of a snapshot, in response to `partRequest`. `bytes` is null if the sender no longer has the snapshot. */
+  /**
+   * A part of a snapshot, in response to `partRequest`. `bytes` is null if the sender no longer has the
+   * snapshot.
+   */
   | { readonly type: 'part'; readonly id: string; readonly part: number; readonly bytes: Bytes | null }
   /**
-   * Reports how many durable writes the sender has made since its data directory was created. Peers remember the count,
-   * to detect a node that restarts on an old copy of its directory. Sent on connecting, and then periodically.
+   * Reports how many durable writes the sender has made since its data directory was created. Peers remember
+   * the count, to detect a node that restarts on an old copy of its directory. Sent on connecting, and then
+   * periodically.
    */
   | { readonly type: 'durableWrites'; readonly writes: number }
   /**
-   * Tells a peer that it has lost data: its latest `durableWrites` message reported a lower count of disk writes than
-   * an earlier one. `writes` is the earlier, higher count.
+   * Tells a peer that it has lost data: its latest `durableWrites` message reported a lower count of disk
+   * writes than an earlier one. `writes` is the earlier, higher count.
    */
   | { readonly type: 'rememberedWrites'; readonly writes: number }
   /**
-   * A leader notifies a follower that the follower has lost log entries which it had acknowledged. Most likely, the
-   * follower was started on an old copy of its data directory.
+   * A leader notifies a follower that the follower has lost log entries which it had acknowledged. Most
+   * likely, the follower was started on an old copy of its data directory.
    */
   | { readonly type: 'logRegression' }
   /**
-   * The hash of the sender's state after it applied the log entry `at`, for detecting divergence. All nodes hash at the
-   * same entries: the first one in each second, by the entries' timestamps. The receiver ignores the message if it uses
-   * a different hash `format`.
+   * The hash of the sender's state after it applied the log entry `at`, for detecting divergence. All nodes
+   * hash at the same entries: the first one in each second, by the entries' timestamps. The receiver ignores
+   * the message if it uses a different hash `format`.
    */
   | {
       readonly type: 'stateDigest';
@@ -125,23 +147,30 @@ export type PeerMessage =
       readonly at: LogPosition;
       readonly digest: string;
     }
-  /** Reports whether the sender is low on disk space or memory. Repeated for as long as the condition lasts. */
+  /**
+   * Reports whether the sender is low on disk space or memory. Repeated for as long as the condition lasts.
+   */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
   /**
-   * A fragment of a large frame, which is split so that it does not delay other messages. Fragments are sent in order.
+   * A fragment of a large frame, which is split so that it does not delay other messages. Fragments are sent
+   * in order.
    */
   | { readonly type: 'piece'; readonly bytes: Bytes; readonly isLast: boolean }
   /**
-   * A keepalive that a node sends while it is receiving a large, fragmented frame. The node cannot respond to Raft
-   * heartbeats that are queued behind that frame, so this message shows the peer that the node is still reachable.
+   * A keepalive that a node sends while it is receiving a large, fragmented frame. The node cannot respond to
+   * Raft heartbeats that are queued behind that frame, so this message shows the peer that the node is still
+   * reachable.
    */
   | { readonly type: 'arriving' };
 
 /** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap/bootstrap.ts). */
 export type ClusterInitMessage =
-  /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
+  /**
+   * Asks whether the receiver objects to a new cluster. It must object if it has run for less than
+   * `minUptimeMs`.
+   */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
   | { readonly type: 'initResponse'; readonly round: number; readonly objection: ClusterInitRejection | null }
   /** Tells the node with the smallest id that none of these data directories has objected. */
@@ -163,9 +192,15 @@ export interface ClusterInitRejection {
   readonly nodes: readonly string[];
 }
 
-/** What a member tells about its history (server/cluster/divergence/fork-detector.ts). Both messages also respond to `joinRequest`. */
+/**
+ * What a member tells about its history (server/cluster/divergence/fork-detector.ts). Both messages also
+ * respond to `joinRequest`.
+ */
 export type LogHistoryMessage =
-  /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
+  /**
+   * Precedes the first message of the sender's Raft core, and the first one after each change of its log's
+   * terms.
+   */
   | { readonly type: 'outline'; readonly outline: LogOutline }
   /** The sender has stopped for good, because from `index` on its log differs from that of another member. */
   | { readonly type: 'forked'; readonly index: LogIndex };
@@ -185,8 +220,8 @@ export interface JoinRequest {
   /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
   /**
-   * The incarnation of the data directory that the node has discarded; null if there was none. If that directory's
-   * identity is unreadable, this is the node's new incarnation, which matches no former member.
+   * The incarnation of the data directory that the node has discarded; null if there was none. If that
+   * directory's identity is unreadable, this is the node's new incarnation, which matches no former member.
    */
   readonly replaces: string | null;
   /** The outline of the node's log; null while it has no open log. */
@@ -197,19 +232,22 @@ export interface JoinRequest {
 }
 
 /**
- * What a node says about itself to a node of any cluster (server/cluster/members/peer-poller.ts). It is sent instead of `hello`.
- * The receiver responds with its own peer status, and closes the connection.
+ * What a node says about itself to a node of any cluster (server/cluster/members/peer-poller.ts). It is sent
+ * instead of `hello`. The receiver responds with its own peer status, and closes the connection.
  */
 export interface PeerStatus {
   readonly type: 'peerStatus';
   readonly member: MemberId;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
-  /** The id of the sender's cluster, followed by those of its original clusters; empty if the sender has no data. */
+  /**
+   * The id of the sender's cluster, followed by those of its original clusters; empty if the sender has no
+   * data.
+   */
   readonly lineage: readonly string[];
   /**
-   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may bootstrap a recovered cluster. `idle`: it
-   * is empty, forked, or retired and not chosen.
+   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may bootstrap a
+   * recovered cluster. `idle`: it is empty, forked, or retired and not chosen.
    */
   readonly state: 'running' | 'chosen' | 'idle';
   readonly leader: MemberId | null;
@@ -233,20 +271,32 @@ export interface NamedAddress {
 
 export interface PeerHello {
   readonly type: 'hello';
-  /** The range of feature levels (versions of the peer protocol and data formats) that the sender supports. */
+  /**
+   * The range of feature levels (versions of the peer protocol and data formats) that the sender supports.
+   */
   readonly minLevel: number;
   readonly maxLevel: number;
   readonly clusterName: string;
-  /** The id of the sender's cluster, as 32 hex digits; null if its data directory belongs to no cluster yet. */
+  /**
+   * The id of the sender's cluster, as 32 hex digits; null if its data directory belongs to no cluster yet.
+   */
   readonly clusterId: string | null;
   readonly nodeId: string;
-  /** The incarnation: a random id, as 32 hex digits, that the sender's data directory got when it was created. */
+  /**
+   * The incarnation: a random id, as 32 hex digits, that the sender's data directory got when it was created.
+   */
   readonly incarnation: string;
-  /** A random id, as 32 hex digits, that changes when the sender restarts. It tells a restart from a second process. */
+  /**
+   * A random id, as 32 hex digits, that changes when the sender restarts. It tells a restart from a second
+   * process.
+   */
   readonly processId: string;
   /** The sorted ids of the configured voters. */
   readonly voters: readonly string[];
-  /** The name of the node that the sender meant to connect to. A mismatch reveals a wrong address in `--peers`. */
+  /**
+   * The name of the node that the sender meant to connect to. A mismatch reveals a wrong address in
+   * `--peers`.
+   */
   readonly expects: string;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
@@ -257,8 +307,8 @@ export interface PeerHello {
 }
 
 /**
- * A cluster's bootstrapping record: its id, name and first voters. It is created once, by `quorate init`, a restore or a
- * recovery. A node persists it before its first vote.
+ * A cluster's bootstrapping record: its id, name and first voters. It is created once, by `quorate init`, a
+ * restore or a recovery. A node persists it before its first vote.
  */
 export interface Genesis {
   readonly clusterId: string;
@@ -268,8 +318,8 @@ export interface Genesis {
   /** Absent unless `quorate recover` has bootstrapped the cluster. */
   readonly recoveryOrigin?: RecoveryOrigin;
   /**
-   * The rules of `quorate init --access`: encoded access changes, in base64. They are part of the state before the
-   * first log entry, so the cluster never exists without them.
+   * The rules of `quorate init --access`: encoded access changes, in base64. They are part of the state
+   * before the first log entry, so the cluster never exists without them.
    */
   readonly firstRules?: string;
 }
@@ -294,7 +344,10 @@ export interface RecoveryOrigin extends InheritedLog {
   readonly earlier: readonly InheritedLog[];
   /** The names of the initial member and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
-  /** The peer addresses of the original clusters' members, the newest first. Another recovered cluster may run there. */
+  /**
+   * The peer addresses of the original clusters' members, the newest first. Another recovered cluster may run
+   * there.
+   */
   readonly formerPeers: readonly NamedAddress[];
 }
 
@@ -311,8 +364,8 @@ export interface SnapshotManifest {
   /** The position of the last log entry that the snapshot includes. */
   readonly last: LogPosition;
   /**
-   * The Raft term that the snapshot's creator was in. A node that receives the snapshot must persist this term, or a
-   * later one, before it keeps the snapshot (`Raft.restore`).
+   * The Raft term that the snapshot's creator was in. A node that receives the snapshot must persist this
+   * term, or a later one, before it keeps the snapshot (`Raft.restore`).
    */
   readonly term: Term;
   /** The cluster membership as of the snapshot's last log entry. */
@@ -327,7 +380,10 @@ export interface SnapshotManifest {
   /** The hash of the state that the snapshot contains. */
   readonly digest: string;
   readonly bytes: number;
-  /** The CRC-32 of each chunk of the snapshot's data. Every chunk except the last has `SNAPSHOT_CHUNK_BYTES` bytes. */
+  /**
+   * The CRC-32 of each chunk of the snapshot's data. Every chunk except the last has `SNAPSHOT_CHUNK_BYTES`
+   * bytes.
+   */
   readonly chunks: readonly number[];
 }
 
@@ -363,7 +419,10 @@ export type AdminResult =
   | { readonly type: 'report'; readonly json: string }
   /** The response to a `RouteCall`. */
   | { readonly type: 'responded'; readonly json: string }
-  /** The log has the change at `index` or before it. `hasChanged` is false if this request had nothing to change. */
+  /**
+   * The log has the change at `index` or before it. `hasChanged` is false if this request had nothing to
+   * change.
+   */
   | { readonly type: 'committed'; readonly hasChanged: boolean; readonly index: LogIndex }
   /** The node does not lead and has not begun the change, so another node may be asked. */
   | { readonly type: 'notLeader' }

@@ -16,7 +16,10 @@ export function isLinearizable(requested: RequestedReadLevel | ReadLevel): boole
 
 export const READ_LEVELS = ['linearizable', 'bounded', 'local'] as const satisfies readonly ReadLevel[];
 
-/** Validates a user's consistency level and staleness bound, and combines them into one value. @throws QuorateError */
+/**
+ * Validates a user's consistency level and staleness bound, and combines them into one value.
+ * @throws QuorateError
+ */
 export function parseReadLevel(level: unknown = 'linearizable', maxStalenessMs?: number): RequestedReadLevel {
   const known = READ_LEVELS.find((each) => each === level);
   if (known === undefined) {

@@ -1,4 +1,7 @@
-/** Wire schemas (`Shape`s) for queries, responses, errors and other values that the protocols' messages contain. */
+/**
+ * Wire schemas (`Shape`s) for queries, responses, errors and other values that the protocols' messages
+ * contain.
+ */
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -55,8 +58,8 @@ const NO_SIZE_LIMITS = { maxKeyBytes: Infinity, maxValueBytes: Infinity };
 const MAX_FREE_TEXT_LENGTH = 4_096;
 
 /**
- * Free text, such as an error message. The encoder truncates it, because the receiver would reject longer text and
- * close the connection.
+ * Free text, such as an error message. The encoder truncates it, because the receiver would reject longer
+ * text and close the connection.
  */
 export const freeText: Shape<string> = {
   ...text(MAX_FREE_TEXT_LENGTH),
@@ -76,8 +79,8 @@ export const errorCode: Shape<ErrorCode> = {
 };
 
 /**
- * The error details that can be sent. All are optional, so each is sent as a pair [index in this list, value], sorted
- * by index. Add new details at the end of the list, and increase the protocol version.
+ * The error details that can be sent. All are optional, so each is sent as a pair [index in this list,
+ * value], sorted by index. Add new details at the end of the list, and increase the protocol version.
  */
 const DETAILS: readonly (readonly [keyof ErrorDetails, Shape<string> | Shape<number>])[] = [
   ['leader', name],
@@ -132,8 +135,8 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
 });
 
 /**
- * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key lets the
- * node detect and reject an overlong list.
+ * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key
+ * lets the node detect and reject an overlong list.
  */
 const keys = list(bytes, MAX_KEYS_PER_READ + 1);
 const get = { tag: 1, fields: { keys } };
@@ -243,9 +246,9 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
 });
 
 /**
- * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format as a write
- * transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction. Also, nested transactions
- * do not count toward the frame's limit on MessagePack nesting.
+ * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format
+ * as a write transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction.
+ * Also, nested transactions do not count toward the frame's limit on MessagePack nesting.
  */
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {
@@ -307,15 +310,18 @@ const historicalResult = {
   resume: nullable(bytes),
 };
 
-/** The result of one step of a transaction. It refers to `stepResults` lazily, because transactions can be nested. */
+/**
+ * The result of one step of a transaction. It refers to `stepResults` lazily, because transactions can be
+ * nested.
+ */
 const stepResult: Shape<StepResult> = {
   toWire: (result) => stepResults.toWire(result),
   read: (from) => stepResults.read(from),
 };
 
 /**
- * The stored response that a `resolve` operation returns. It refers to `response` lazily, because the schema is
- * recursive.
+ * The stored response that a `resolve` operation returns. It refers to `response` lazily, because the schema
+ * is recursive.
  */
 const resolvedResponse: Shape<OperationResponse> = {
   toWire: (value) => response.toWire(value),
@@ -339,14 +345,19 @@ const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<Respons
   }),
 };
 
-/** The tag of a failure among the responses. The response to an operation has its tag, or one more from this tag on. */
+/**
+ * The tag of a failure among the responses. The response to an operation has its tag, or one more from this
+ * tag on.
+ */
 const TAG_FAILURE = 4;
 
 type ResponseShapesByOperation = {
   readonly [N in OpName]: { readonly tag: number; readonly fields: FieldShapes<Omit<ResponseOf<N>, 'type'>> };
 };
 
-/** Returns the schemas of the responses to the operations that `isWanted` selects. Use only the selected ones. */
+/**
+ * Returns the schemas of the responses to the operations that `isWanted` selects. Use only the selected ones.
+ */
 function buildResponseShapes(isWanted: (spec: object) => boolean): ResponseShapesByOperation {
   const cases: Record<string, object> = {};
   for (const [type, spec] of Object.entries(SPECS)) {

@@ -1,4 +1,7 @@
-/** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
+/**
+ * Encodes watch events separately from their message, so that all watchers of a key can share the encoded
+ * bytes.
+ */
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { DecodeResult, FrameLimits } from '../frames/decoding.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
@@ -6,8 +9,8 @@ import { bytes, nullable, type Shape, unionByTypeShape } from '../frames/shape.t
 import { count, kvRecord } from './shared-shapes.ts';
 
 /**
- * One change that a watch reports. `previous` is the record before the change; null if the key did not exist, the
- * client did not ask for it, or history no longer has it.
+ * One change that a watch reports. `previous` is the record before the change; null if the key did not exist,
+ * the client did not ask for it, or history no longer has it.
  */
 export type WireWatchEvent =
   | { readonly type: 'put'; readonly record: KvRecord; readonly previous: KvRecord | null }
@@ -27,7 +30,9 @@ export function encodeWatchEvents(events: readonly WireWatchEvent[]): Bytes {
   return packFrame(events, event);
 }
 
-/** Decodes the events of a watch message. On failure, returns the reason; the connection must then be closed. */
+/**
+ * Decodes the events of a watch message. On failure, returns the reason; the connection must then be closed.
+ */
 export function decodeWatchEvents(encoded: Bytes, limits: FrameLimits): DecodeResult<WireWatchEvent[]> {
   return unpackFrame(encoded, event, limits);
 }

@@ -1,11 +1,14 @@
 /**
- * Keeps host names that get no response from delaying other look-ups. Node.js runs at most two calls of getaddrinfo(3)
- * at a time in the whole process, and cannot abort one. A call without a response takes 10 s or more, so a dial every
- * second would fill the queue. `dns.resolve` needs no thread, but ignores /etc/hosts, search domains and NSS.
+ * Keeps host names that get no response from delaying other look-ups. Node.js runs at most two calls of
+ * getaddrinfo(3) at a time in the whole process, and cannot abort one. A call without a response takes 10 s
+ * or more, so a dial every second would fill the queue. `dns.resolve` needs no thread, but ignores
+ * /etc/hosts, search domains and NSS.
  *
  * - Each name has one look-up at a time. Further dials wait for its result.
- * - Names whose last look-up timed out are looked up one after the other, which leaves one thread for all other names.
- * - While a name gets no response, dials use its last known addresses. The handshake checks which node responds there.
+ * - Names whose last look-up timed out are looked up one after the other, which leaves one thread for all
+ *   other names.
+ * - While a name gets no response, dials use its last known addresses. The handshake checks which node
+ *   responds there.
  */
 
 export interface HostAddress {

@@ -19,14 +19,20 @@ export function hasTlsScheme(url: string): boolean {
   return url.startsWith(SECURE_SCHEME);
 }
 
-/** The scheme and the login of a URL. The login extends to the last @, so that no part of a password counts as a host. */
+/**
+ * The scheme and the login of a URL. The login extends to the last @, so that no part of a password counts as
+ * a host.
+ */
 const LOGIN = /^([^:@]*:\/\/)?(.*)@/su;
 
 export function stripUrlCredentials(url: string): string {
   return url.replace(LOGIN, '$1');
 }
 
-/** Returns the login of a URL such as `quorate://ann:secret@a,b` as `NAME` or `NAME:PASSWORD`, with its escapes decoded. */
+/**
+ * Returns the login of a URL such as `quorate://ann:secret@a,b` as `NAME` or `NAME:PASSWORD`, with its
+ * escapes decoded.
+ */
 export function credentialsFromUrl(url: string): string | undefined {
   const login = LOGIN.exec(url)?.[2];
   try {
@@ -40,9 +46,9 @@ export function credentialsFromUrl(url: string): string | undefined {
 const WITH_PATH = /^([^/]+)((?:\/[\w.~%:+-]+)*)\/?$/u;
 
 /**
- * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410,proxy:80/kv`. The scheme is optional. Throws
- * INVALID_ARGUMENT with a message that names the invalid part, unless that may be a password. The caller removes a login
- * first.
+ * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410,proxy:80/kv`. The scheme is optional.
+ * Throws INVALID_ARGUMENT with a message that names the invalid part, unless that may be a password. The
+ * caller removes a login first.
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
@@ -60,7 +66,8 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const [, address = part.trim(), path = ''] = WITH_PATH.exec(part.trim()) ?? [];
     const endpoint = { ...parseEndpoint(address), ...(path !== '' && { path }) };
-    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket rejects them.
+    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket
+    // rejects them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
     throw invalidEndpointError(address, 'invalid host name or IP address');
   });

@@ -1,6 +1,7 @@
 /**
- * The rule by which the SDK, the commands, the backup job and the console follow a cluster through recoveries: switch
- * to a recovered cluster as soon as one of its nodes responds, and never use a replaced cluster again.
+ * The rule by which the SDK, the commands, the backup job and the console follow a cluster through
+ * recoveries: switch to a recovered cluster as soon as one of its nodes responds, and never use a replaced
+ * cluster again.
  */
 
 export interface Lineage {
@@ -10,7 +11,9 @@ export interface Lineage {
   readonly originalClusters: readonly string[];
 }
 
-/** Returns what `other` is to a client of `ours`. A missing id contradicts nothing, and counts as the same. */
+/**
+ * Returns what `other` is to a client of `ours`. A missing id contradicts nothing, and counts as the same.
+ */
 export function compareLineage(
   ours: Lineage,
   other: Lineage,

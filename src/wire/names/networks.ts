@@ -8,9 +8,9 @@ export function unmapIpv4(address: string): string {
 }
 
 /**
- * Returns the part of an address that identifies a client: a whole IPv4 address, or the /64 prefix of an IPv6 address,
- * since one machine may use any address in its /64. A link-local address is returned whole, because all machines on a
- * link share its prefix.
+ * Returns the part of an address that identifies a client: a whole IPv4 address, or the /64 prefix of an IPv6
+ * address, since one machine may use any address in its /64. A link-local address is returned whole, because
+ * all machines on a link share its prefix.
  */
 export function ipv4AddressOrIpv6Prefix(address: string): string {
   const plain = unmapIpv4(address);
@@ -22,7 +22,9 @@ export function ipv4AddressOrIpv6Prefix(address: string): string {
   return `${groups.slice(0, NETWORK_GROUPS).join(':')}::/64`;
 }
 
-/** Returns true for loopback addresses and `localhost`. Any other host name may resolve to another machine. */
+/**
+ * Returns true for loopback addresses and `localhost`. Any other host name may resolve to another machine.
+ */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

@@ -1,15 +1,16 @@
 /**
- * Creates and validates principals: the strings that identify clients, such as `user:app` (kv/contract/principal.ts).
- * Such a string contains only printable ASCII, so its length equals its size in bytes, and it cannot contain terminal
- * escapes.
+ * Creates and validates principals: the strings that identify clients, such as `user:app`
+ * (kv/contract/principal.ts). Such a string contains only printable ASCII, so its length equals its size in
+ * bytes, and it cannot contain terminal escapes.
  */
 import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import { encoder } from '../bytes/text-coders.ts';
 import { ipv4AddressOrIpv6Prefix } from './networks.ts';
 
 /**
- * Maximum length of a client identity such as `user:app`, in characters; longer names are truncated. Any certificate
- * name fits: it has at most 64 characters (X.520), and percent-encoding turns each character into at most 12.
+ * Maximum length of a client identity such as `user:app`, in characters; longer names are truncated. Any
+ * certificate name fits: it has at most 64 characters (X.520), and percent-encoding turns each character into
+ * at most 12.
  */
 const MAX_PRINCIPAL_LENGTH = 800;
 const PRINCIPAL = /^(?:user|address):[!-~]*$/u;
@@ -29,8 +30,8 @@ export function isPrincipal(text: string): text is Principal {
 }
 
 /**
- * Percent-encodes `%`, `"`, `#`, `*` and everything except visible ASCII, as in a URL, and truncates the result. The access
- * rules hold the names of users and roles in this form.
+ * Percent-encodes `%`, `"`, `#`, `*` and everything except visible ASCII, as in a URL, and truncates the
+ * result. The access rules hold the names of users and roles in this form.
  */
 export function percentEncode(name: string): string {
   const text = name.replace(/[^!$&-)+-~]/gu, (character) =>

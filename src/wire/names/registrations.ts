@@ -10,7 +10,10 @@ const STORABLE = /^[!-~]{1,255}$/u;
 const PEER_URL = /^https?:\/\/(?:[^/?#@]*@)?([^/?#@]+:\d+)(?:[?#].*)?$/u;
 const NUMBER = /^[1-9a-f][0-9a-f]{0,15}$/u;
 
-/** Returns the `host:port` of a URL such as `http://10.0.0.4:2380`, in lower case; null if it has another form. */
+/**
+ * Returns the `host:port` of a URL such as `http://10.0.0.4:2380`, in lower case; null if it has another
+ * form.
+ */
 export function addressFromPeerUrl(url: string): string | null {
   return STORABLE.test(url) ? (PEER_URL.exec(url)?.[1]?.toLowerCase() ?? null) : null;
 }
@@ -49,7 +52,10 @@ export function withMemberRegistrations(membership: Membership, all: readonly Re
   return { ...rest, registrations: all.toSorted((one, other) => (one.number < other.number ? -1 : 1)) };
 }
 
-/** Whether decoded registrations are in order, and each has a name or an address that no other one has claimed. */
+/**
+ * Whether decoded registrations are in order, and each has a name or an address that no other one has
+ * claimed.
+ */
 export function areWellFormedRegistrations(all: readonly Registration[]): boolean {
   const names = all.flatMap(({ name }) => name ?? []);
   return (

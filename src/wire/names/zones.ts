@@ -1,4 +1,7 @@
-/** Zones, and what follows from the number of voters in each. Pure functions for nodes, commands and the console. */
+/**
+ * Zones, and what follows from the number of voters in each. Pure functions for nodes, commands and the
+ * console.
+ */
 import type { Membership, Placement, ZoneCount } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 
@@ -60,7 +63,10 @@ export function zoneOf({ roster }: Pick<Membership, 'roster'>, id: MemberId): st
   return roster?.find((record) => record.id === id)?.zone ?? null;
 }
 
-/** Returns the place of the member's zone among the leader's zones, from 0. All other zones share the place after them. */
+/**
+ * Returns the place of the member's zone among the leader's zones, from 0. All other zones share the place
+ * after them.
+ */
 export function leaderRankOf(membership: Pick<Membership, 'roster' | 'placement'>, id: MemberId): number {
   const zones = membership.placement?.leaderZones ?? [];
   const rank = zones.findIndex((zone) => zone === zoneOf(membership, id));

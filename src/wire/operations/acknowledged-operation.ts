@@ -1,13 +1,14 @@
 /**
- * Prefixes an encoded operation with the client's acknowledgement of earlier responses in its session. The prefix is
- * part of the operation's bytes, so it reaches every node's log unchanged. Requests without a session omit it.
+ * Prefixes an encoded operation with the client's acknowledgement of earlier responses in its session. The
+ * prefix is part of the operation's bytes, so it reaches every node's log unchanged. Requests without a
+ * session omit it.
  *
  *   offset 0   1 byte: always 2. A plain operation (operation-codec.ts) begins with 1.
  *          1   2 bytes: the request's sequence number minus the last acknowledged one; 1 to 65,535
  *          3   the operation
  *
- * An operation without this prefix acknowledges nothing. A session stores at most 1,024 responses, so 2 bytes are
- * enough.
+ * An operation without this prefix acknowledges nothing. A session stores at most 1,024 responses, so 2 bytes
+ * are enough.
  */
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { allocateUnsafe } from '../bytes/allocate.ts';
@@ -20,8 +21,8 @@ import { readOperation } from './operation-codec.ts';
 const MAX_ACK_DISTANCE = 0xffff;
 
 /**
- * Prefixes an encoded operation with an acknowledgement. `ackDistance` is the request's sequence number minus the
- * sequence number up to which the client has received all responses.
+ * Prefixes an encoded operation with an acknowledgement. `ackDistance` is the request's sequence number minus
+ * the sequence number up to which the client has received all responses.
  */
 export function prependSessionAck(ackDistance: number, operation: Uint8Array): Uint8Array {
   if (!Number.isInteger(ackDistance) || ackDistance < 1 || ackDistance > MAX_ACK_DISTANCE) {
@@ -38,14 +39,17 @@ export function prependSessionAck(ackDistance: number, operation: Uint8Array): U
 }
 
 export interface OperationWithAck {
-  /** The request's sequence number minus the last acknowledged sequence number; null if nothing is acknowledged. */
+  /**
+   * The request's sequence number minus the last acknowledged sequence number; null if nothing is
+   * acknowledged.
+   */
   readonly ackDistance: number | null;
   readonly operation: Operation;
 }
 
 /**
- * Decodes the operation in the range [from, end) of `bytes`, with its optional acknowledgement prefix. Keys and values
- * in the result are views of `bytes`.
+ * Decodes the operation in the range [from, end) of `bytes`, with its optional acknowledgement prefix. Keys
+ * and values in the result are views of `bytes`.
  */
 export function decodeOperationWithAck(
   bytes: Uint8Array,

@@ -1,4 +1,6 @@
-/** Encodes and decodes the conditions of a write. Each condition is a type byte followed by an 8-byte number. */
+/**
+ * Encodes and decodes the conditions of a write. Each condition is a type byte followed by an 8-byte number.
+ */
 import type { Condition } from '../../kv/contract/operation-and-query-types.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
@@ -20,7 +22,10 @@ export function writeCondition(writer: ByteWriter, condition: Condition): void {
 
 const NONE: readonly Condition[] = [];
 
-/** Reads a count byte and that many conditions. Returns null if there are too many, or if a condition is invalid. */
+/**
+ * Reads a count byte and that many conditions. Returns null if there are too many, or if a condition is
+ * invalid.
+ */
 export function decodeConditions(reader: ByteReader): readonly Condition[] | null {
   const count = reader.byte();
   if (count === 0) return NONE;

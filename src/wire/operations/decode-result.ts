@@ -1,4 +1,7 @@
-/** The result type for decoding an operation, and the size checks for keys and values that all operations share. */
+/**
+ * The result type for decoding an operation, and the size checks for keys and values that all operations
+ * share.
+ */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { OperationLimits } from '../../ops/spec.ts';
 import type { ErrorCode } from '../errors.ts';

@@ -29,7 +29,8 @@ import { toLatin1 } from './txn-check.ts';
 export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';
 
 /**
- * Number of bytes that the state machine appends to the key of a put with the `sequential` flag: a 16-digit revision.
+ * Number of bytes that the state machine appends to the key of a put with the `sequential` flag: a 16-digit
+ * revision.
  */
 const SEQUENTIAL_SUFFIX_BYTES = 16;
 const MIN_TTL_MS = 100;
@@ -43,7 +44,8 @@ interface OperationInput {
 }
 
 /**
- * Reads the fields of one operation. It continues after a failure, so that the caller can tell if bytes are missing.
+ * Reads the fields of one operation. It continues after a failure, so that the caller can tell if bytes are
+ * missing.
  */
 class OperationFieldReader {
   readonly input: OperationInput;

@@ -1,6 +1,7 @@
 /**
- * The header that every encoded operation begins with (operation-codec.ts), and what it tells without decoding. A node
- * reads it to shed load before it spends time on a request. The SDK reads it because it has no decoder.
+ * The header that every encoded operation begins with (operation-codec.ts), and what it tells without
+ * decoding. A node reads it to shed load before it spends time on a request. The SDK reads it because it has
+ * no decoder.
  */
 import { OPS, type OpName, SPECS } from '../../ops/index.ts';
 import type { OpSpec } from '../../ops/spec.ts';
@@ -54,7 +55,10 @@ export function peekOperationFlag(bytes: Uint8Array, flag: number): boolean {
   return ((bytes[headerOffset(bytes) + FLAGS_OFFSET] ?? 0) & flag) !== 0;
 }
 
-/** Whether the operation is a put that cannot return the stored record: it has no conditions and no `returnPrevious`. */
+/**
+ * Whether the operation is a put that cannot return the stored record: it has no conditions and no
+ * `returnPrevious`.
+ */
 export function isBlindPut(bytes: Uint8Array): boolean {
   const conditionCount = bytes[headerOffset(bytes) + HEADER_BYTES - 1];
   return (
@@ -62,7 +66,10 @@ export function isBlindPut(bytes: Uint8Array): boolean {
   );
 }
 
-/** Returns the key of a write to a single key, or null for other operations. The key is the first field of a write. */
+/**
+ * Returns the key of a write to a single key, or null for other operations. The key is the first field of a
+ * write.
+ */
 export function peekKey(bytes: Uint8Array): Uint8Array | null {
   if (!('touches' in (peekOperationSpec(bytes) ?? {})) || peekOperationFlag(bytes, FLAG_RANGE)) return null;
   const body = headerOffset(bytes) + HEADER_BYTES;

@@ -1,8 +1,9 @@
 import type { Condition } from '../../kv/contract/operation-and-query-types.ts';
 
 /**
- * Converts the options of a conditional write to its conditions. As in etcd, a revision or version of 0 means that the
- * key is absent. The state machine fails a comparison with 0, and must keep doing so for logs to replay identically.
+ * Converts the options of a conditional write to its conditions. As in etcd, a revision or version of 0 means
+ * that the key is absent. The state machine fails a comparison with 0, and must keep doing so for logs to
+ * replay identically.
  */
 export function keyConditions(options: {
   readonly ifAbsent?: boolean | undefined;

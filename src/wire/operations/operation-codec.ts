@@ -1,6 +1,7 @@
 /**
- * The binary format of an operation. The client encodes an operation once, and every node's log stores the same bytes.
- * Operations have their own format instead of MessagePack, because they are the most frequently encoded data.
+ * The binary format of an operation. The client encodes an operation once, and every node's log stores the
+ * same bytes. Operations have their own format instead of MessagePack, because they are the most frequently
+ * encoded data.
  *
  *   offset 0   format version    1 byte, now 1
  *          1   tag               1 byte, from the operation's description in src/ops
@@ -9,8 +10,8 @@
  *          4   each condition    1 byte type, 8 bytes number (0 for absent and present)
  *              then              the other fields, in the order of the description (field-writers.ts)
  *
- * A plain put, which has neither flags nor conditions, is the most frequent operation and takes a shortcut in both
- * directions. Decoded keys and values are views of the input.
+ * A plain put, which has neither flags nor conditions, is the most frequent operation and takes a shortcut in
+ * both directions. Decoded keys and values are views of the input.
  */
 import { OPS, type Operation, type PutOperation, SPECS } from '../../ops/index.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
@@ -28,13 +29,15 @@ import { TxnDecodeBudget } from './txn-decode-budget.ts';
 
 /** The length prefixes of a key and a value. */
 const PUT_LENGTHS_BYTES = 6;
-/** The initial space for an operation apart from its keys and values. The buffer grows if that is too little. */
+/**
+ * The initial space for an operation apart from its keys and values. The buffer grows if that is too little.
+ */
 const INITIAL_BUFFER_BYTES = 64;
 const WRONG_LENGTH_MESSAGE = 'the operation is truncated or has trailing bytes';
 
 /**
- * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only if the
- * format cannot represent the operation, with TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
+ * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only
+ * if the format cannot represent the operation, with TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
  */
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'put' && isPlainPut(operation)) {
@@ -83,8 +86,8 @@ export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Dec
 }
 
 /**
- * Decodes one operation, which must fill the rest of the reader's input. `outer` is passed if the operation is a step
- * of a transaction. It enforces the limits on that transaction's size and nesting depth.
+ * Decodes one operation, which must fill the rest of the reader's input. `outer` is passed if the operation
+ * is a step of a transaction. It enforces the limits on that transaction's size and nesting depth.
  */
 export function readOperation(
   reader: ByteReader,

@@ -1,6 +1,6 @@
 /**
- * The field names of a read's revision filter, in the order in which they are encoded. The SDK and the HTTP API use the
- * same names.
+ * The field names of a read's revision filter, in the order in which they are encoded. The SDK and the HTTP
+ * API use the same names.
  */
 export const REVISION_BOUNDS = [
   'minModRevision',

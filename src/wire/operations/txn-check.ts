@@ -1,7 +1,7 @@
 /**
- * Validates a transaction on the node that receives it, before it enters the log. The check for duplicate writes here
- * is stricter than the state machine's check. It covers all branches and whole ranges, while the state machine sees
- * only the keys that actually change.
+ * Validates a transaction on the node that receives it, before it enters the log. The check for duplicate
+ * writes here is stricter than the state machine's check. It covers all branches and whole ranges, while the
+ * state machine sees only the keys that actually change.
  */
 import type {
   Bytes,
@@ -42,8 +42,8 @@ export function checkTxn(txn: TxnOperation, maxOperations: number): TxnRejection
 }
 
 /**
- * Checks only the lengths of a transaction's lists, as etcd does: each may have `maxOperations` items, and a nested
- * transaction gets what the longest list of its parent leaves. Each key of a `get` counts as one step.
+ * Checks only the lengths of a transaction's lists, as etcd does: each may have `maxOperations` items, and a
+ * nested transaction gets what the longest list of its parent leaves. Each key of a `get` counts as one step.
  */
 export function checkTxnSize(txn: TxnOperation, maxOperations: number): TxnRejection | null {
   const { operations, items, depth } = measureTxn(txn);
@@ -85,13 +85,15 @@ function stepCountOf(step: TxnStep): number {
 interface TxnWriteSet {
   readonly keys: readonly string[];
   readonly ranges: readonly TextRange[];
-  /** The path, such as `do[1]`, of a step that may write a key a second time; null if there is no such step. */
+  /**
+   * The path, such as `do[1]`, of a step that may write a key a second time; null if there is no such step.
+   */
   readonly duplicateAt: string | null;
 }
 
 /**
- * Collects the keys and ranges that a transaction may write, and detects duplicate writes. As in etcd, the two branches
- * may write the same key, but two steps of one branch may not.
+ * Collects the keys and ranges that a transaction may write, and detects duplicate writes. As in etcd, the
+ * two branches may write the same key, but two steps of one branch may not.
  */
 function collectTxnWriteSet(txn: TxnOperation, path: string): TxnWriteSet {
   const first = writesOfSteps(txn.do, `${path}do`);
@@ -137,8 +139,9 @@ function byStart(one: WrittenKey, other: WrittenKey): number {
 }
 
 /**
- * Returns the later of two steps that write the same key; Infinity if there are none. Both lists are sorted, and are
- * walked once, because comparing each key with each range would take seconds for the largest transactions.
+ * Returns the later of two steps that write the same key; Infinity if there are none. Both lists are sorted,
+ * and are walked once, because comparing each key with each range would take seconds for the largest
+ * transactions.
  */
 function findDuplicateStep(keys: readonly WrittenKey[], ranges: readonly DeletedRange[]): number {
   let found = Infinity;
@@ -177,10 +180,10 @@ function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
 }
 
 /**
- * A put with the `sequential` flag appends its revision to its key, but that revision is unknown until the put is
- * applied. The check for duplicate writes appends this character instead. It is not a byte value, so the result differs
- * from every ordinary key, but still falls within a range delete of the put's prefix. The state machine checks the real
- * key later.
+ * A put with the `sequential` flag appends its revision to its key, but that revision is unknown until the
+ * put is applied. The check for duplicate writes appends this character instead. It is not a byte value, so
+ * the result differs from every ordinary key, but still falls within a range delete of the put's prefix. The
+ * state machine checks the real key later.
  */
 const UNKNOWN_SUFFIX = '\u0100';
 
@@ -195,9 +198,9 @@ function isInRange(key: string, { start, end }: TextRange): boolean {
 }
 
 /**
- * Converts a key to a string with one character per byte, so that keys compare by value and in byte order. All bytes
- * are passed to one call of `String.fromCharCode`, which is twenty times as fast as a loop. That call needs eight bytes
- * of memory per argument, so long keys use Node's `Buffer` instead if it is available.
+ * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
+ * All bytes are passed to one call of `String.fromCharCode`, which is twenty times as fast as a loop. That
+ * call needs eight bytes of memory per argument, so long keys use Node's `Buffer` instead if it is available.
  */
 export function toLatin1(key: Bytes): string {
   if (key.length > 256 && typeof Buffer !== 'undefined') return Buffer.from(key).toString('latin1');

@@ -1,6 +1,6 @@
 /**
- * The binary format of a transaction, after the operation header (operation-codec.ts). It has three lists, each with a
- * 2-byte count: the comparisons, the `do` steps and the `otherwise` steps.
+ * The binary format of a transaction, after the operation header (operation-codec.ts). It has three lists,
+ * each with a 2-byte count: the comparisons, the `do` steps and the `otherwise` steps.
  *
  *   compare   1 byte field: 1 value, 2 version, 3 createRevision, 4 modRevision, 5 lease, 6 count
  *             1 byte operator: 1 =, 2 !=, 3 <, 4 >
@@ -56,7 +56,10 @@ const KIND_SCAN = 3;
 const KIND_HISTORICAL = 4;
 const KIND_FILTERED = 5;
 
-/** Appends an operation. A nested transaction is not encoded apart, or each level would copy all that it contains. */
+/**
+ * Appends an operation. A nested transaction is not encoded apart, or each level would copy all that it
+ * contains.
+ */
 export type OperationEncoder = (writer: ByteWriter, operation: Operation) => void;
 
 export function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare): void {
@@ -113,7 +116,10 @@ function writeGetOrScan(writer: ByteWriter, read: GetQuery | ScanQuery): void {
 /** Decodes an operation in a transaction. */
 export type OperationDecoder = (bytes: Uint8Array) => DecodeOutcome<Operation>;
 
-/** Decodes the body of a transaction. Stops at the first error, so a forged list length cannot cause a long loop. */
+/**
+ * Decodes the body of a transaction. Stops at the first error, so a forged list length cannot cause a long
+ * loop.
+ */
 export function decodeTxn(
   reader: ByteReader,
   limits: OperationLimits,

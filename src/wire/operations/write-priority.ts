@@ -1,13 +1,14 @@
 /**
- * Classifies encoded writes by their priority (ops/spec.ts): which writes nodes and clients may reject under overload,
- * and which go first.
+ * Classifies encoded writes by their priority (ops/spec.ts): which writes nodes and clients may reject under
+ * overload, and which go first.
  *
  * Renewals have an in-flight limit of their own, as large as the limit for all other requests
  * (`isRenewalOrSessionOpen`).
  *
- * A write of the `normal` priority, such as a delete, is processed before other clients' waiting puts. It keeps its
- * place in the queue if it deletes many keys, or if the same follower forwarded both it and those puts. The writes of
- * one client always stay in order: a put followed by a delete of the same key must leave the key deleted.
+ * A write of the `normal` priority, such as a delete, is processed before other clients' waiting puts. It
+ * keeps its place in the queue if it deletes many keys, or if the same follower forwarded both it and those
+ * puts. The writes of one client always stay in order: a put followed by a delete of the same key must leave
+ * the key deleted.
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { peekOperationSpec } from './header.ts';
@@ -26,8 +27,9 @@ const RENEWAL_DELAY_FRACTION = 1 / 8;
 const MAX_RENEWAL_DELAY_MS = 500;
 
 /**
- * Returns how long the leader may hold a renewal back in order to batch it, in whole milliseconds. `leftMs` is the
- * real time until its lease or its request times out. Clients use the same rule to tell a held renewal from a silent node.
+ * Returns how long the leader may hold a renewal back in order to batch it, in whole milliseconds. `leftMs`
+ * is the real time until its lease or its request times out. Clients use the same rule to tell a held renewal
+ * from a silent node.
  */
 export function maxRenewalDelayMs(leftMs: number): number {
   const delayMs = Math.floor((leftMs - URGENT_RENEWAL_MS) * RENEWAL_DELAY_FRACTION);
@@ -35,16 +37,16 @@ export function maxRenewalDelayMs(leftMs: number): number {
 }
 
 /**
- * Whether the operation renews leases or sessions, or opens a session. Such requests have a separate in-flight limit on
- * each connection, so a client with many slow requests still keeps its leases.
+ * Whether the operation renews leases or sessions, or opens a session. Such requests have a separate
+ * in-flight limit on each connection, so a client with many slow requests still keeps its leases.
  */
 export function isRenewalOrSessionOpen(operation: Bytes): boolean {
   return isRenewal(operation) || peekOperationSpec(operation)?.priority === 'keepAlive';
 }
 
 /**
- * Whether the operation removes expired leases or sessions. The leader must propose all pending renewals before such an
- * operation, so that a renewed lease or session does not expire.
+ * Whether the operation removes expired leases or sessions. The leader must propose all pending renewals
+ * before such an operation, so that a renewed lease or session does not expire.
  */
 export function isExpiry(operation: Bytes): boolean {
   return peekOperationSpec(operation)?.priority === 'expiry';

@@ -1,6 +1,7 @@
 /**
- * Defines the binary format of a snapshot's rows, and decodes them; state-writer.ts encodes them. The stream begins
- * with a format version byte, now 4. Each row has a 4-byte length, a kind byte, and the fields for that kind:
+ * Defines the binary format of a snapshot's rows, and decodes them; state-writer.ts encodes them. The stream
+ * begins with a format version byte, now 4. Each row has a 4-byte length, a kind byte, and the fields for
+ * that kind:
  *
  *   1 scalars    applied index, cluster time, revision, oldest readable revision, the cluster's first revision, the
  *                offset of generated ids; always and only the first row
@@ -41,8 +42,8 @@ const FORMAT_BYTES = 1;
 export const LENGTH_PREFIX_BYTES = 4;
 
 /**
- * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store: 8 MiB,
- * and a single record of 16 MiB (kv/cost/response-budget.ts).
+ * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store:
+ * 8 MiB, and a single record of 16 MiB (kv/cost/response-budget.ts).
  */
 export const MAX_ROW_BYTES = 32 << 20;
 /**
@@ -80,10 +81,11 @@ export const IMPORT_PHASES: readonly ImportProgress['phase'][] = ['running', 'fi
 export const storedResponse: Shape<OperationResponse | null> = nullable<OperationResponse>(response);
 
 /**
- * Decodes snapshot rows from a stream that arrives in chunks of any size. Keys and values are views of the chunks.
+ * Decodes snapshot rows from a stream that arrives in chunks of any size. Keys and values are views of the
+ * chunks.
  *
- * Throws a QuorateError with CORRUPT or FORMAT_UNSUPPORTED for an invalid stream, and cannot be used after that. It
- * does not check whether the rows are consistent with each other.
+ * Throws a QuorateError with CORRUPT or FORMAT_UNSUPPORTED for an invalid stream, and cannot be used after
+ * that. It does not check whether the rows are consistent with each other.
  */
 export class StateRowReader {
   readonly #bytes = new ChunkedBytes();
@@ -92,7 +94,10 @@ export class StateRowReader {
   #expectedBytes = FORMAT_BYTES;
   #hasScalars = false;
 
-  /** Whether the bytes so far form a complete stream: at least the first row was read, and no row is half read. */
+  /**
+   * Whether the bytes so far form a complete stream: at least the first row was read, and no row is half
+   * read.
+   */
   get isDone(): boolean {
     return this.#hasScalars && this.#expected === 'length' && this.#bytes.length === 0;
   }
@@ -154,8 +159,8 @@ function decodeRow(reader: ByteReader): StateRow {
 }
 
 /**
- * Decodes the fields of a row. Do not reorder the properties in the object literals below: each initializer reads the
- * next field from `reader`.
+ * Decodes the fields of a row. Do not reorder the properties in the object literals below: each initializer
+ * reads the next field from `reader`.
  */
 function decodeFields(reader: ByteReader, kind: number): StateRow {
   switch (kind) {

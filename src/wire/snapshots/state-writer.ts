@@ -1,11 +1,11 @@
 /**
- * Encodes the rows of a snapshot (state-codec.ts) into chunks of a fixed size. A large state has millions of rows, so
- * rows are written directly into the chunk. One buffer is reused for all chunks, because allocating memory costs more
- * than filling it.
+ * Encodes the rows of a snapshot (state-codec.ts) into chunks of a fixed size. A large state has millions of
+ * rows, so rows are written directly into the chunk. One buffer is reused for all chunks, because allocating
+ * memory costs more than filling it.
  *
- * The buffer has an overflow area after the chunk, so a row's fields can be written without checking for the end of the
- * chunk. A value can be larger than the overflow area, so it is split at the end of the chunk. `next` moves the
- * overflow to the start of the buffer, and then appends the rest of the value:
+ * The buffer has an overflow area after the chunk, so a row's fields can be written without checking for the
+ * end of the chunk. A value can be larger than the overflow area, so it is split at the end of the chunk.
+ * `next` moves the overflow to the start of the buffer, and then appends the rest of the value:
  *
  *   ├──────────────── chunk ────────────────┤── overflow ──┤
  */
@@ -61,7 +61,8 @@ export class StateRowWriter {
   }
 
   write(row: StateRow): void {
-    // The stream begins with a format version byte. Write it before the `scalars` row, which is always the first row.
+    // The stream begins with a format version byte. Write it before the `scalars` row, which is always the
+    // first row.
     if (row.type === 'scalars') this.#writeByte(STATE_FORMAT);
     const start = this.#filled;
     this.#filled += LENGTH_PREFIX_BYTES;
@@ -77,7 +78,9 @@ export class StateRowWriter {
     this.#appendValue(value);
   }
 
-  /** Writes all fields of the row except its trailing value, and returns that value for the caller to write. */
+  /**
+   * Writes all fields of the row except its trailing value, and returns that value for the caller to write.
+   */
   #writeHead(row: StateRow): Bytes {
     this.#writeByte(kindOf(row));
     switch (row.type) {
@@ -211,7 +214,10 @@ function kindOf(row: StateRow): number {
   return row.deadlineMs === undefined ? ROW_KIND.put : ROW_KIND.expiringPut;
 }
 
-/** A snapshot that could not be loaded must not be written, because the node would then delete the log before it. */
+/**
+ * A snapshot that could not be loaded must not be written, because the node would then delete the log before
+ * it.
+ */
 function unwritable(what: string): QuorateError {
   return new QuorateError('INTERNAL', `cannot encode ${what} in a snapshot`);
 }

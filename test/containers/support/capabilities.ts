@@ -1,7 +1,10 @@
 import type { Capabilities, Capability } from '../../support/faults/faultable-cluster.ts';
 import { SUPPORTED, unsupported } from '../../support/faults/faultable-cluster.ts';
 
-/** `machine` tells whether faults of the machine can be simulated, and `fillDisk` whether disks can become full. */
+/**
+ * `machine` tells whether faults of the machine can be simulated, and `fillDisk` whether disks can become
+ * full.
+ */
 export function containerCapabilities(machine: Capability, fillDisk: Capability = SUPPORTED): Capabilities {
   return {
     isolate: SUPPORTED,

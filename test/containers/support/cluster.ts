@@ -1,4 +1,7 @@
-/** Runs the fault matrix on the containers of `quorate/testing`, and adds the faults of disks and clocks to them. */
+/**
+ * Runs the fault matrix on the containers of `quorate/testing`, and adds the faults of disks and clocks to
+ * them.
+ */
 import { chmod, mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -102,8 +105,8 @@ export class Containers implements Backend {
   }
 
   /**
-   * Replaces the machine of the node by one with another address and an empty volume, which runs a node with the
-   * same name.
+   * Replaces the machine of the node by one with another address and an empty volume, which runs a node with
+   * the same name.
    */
   async replaceMachine(node: FaultNode): Promise<FaultNode> {
     await this.host(node).node.kill9();

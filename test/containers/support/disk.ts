@@ -1,4 +1,6 @@
-/** The disk of one host: a volume of the engine. Its files are changed from inside the host (in-pod/disk.mjs). */
+/**
+ * The disk of one host: a volume of the engine. Its files are changed from inside the host (in-pod/disk.mjs).
+ */
 import { mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +14,10 @@ const TESTS = '/test';
 /** Its files last as long as a container has it mounted, which the host does. */
 const SMALL = { type: 'tmpfs', device: 'tmpfs', o: 'size=512m' };
 
-/** Returns what a host needs for a `Disk`. An ordinary volume really syncs. A small one is in memory, and can become full. */
+/**
+ * Returns what a host needs for a `Disk`. An ordinary volume really syncs. A small one is in memory, and can
+ * become full.
+ */
 export function diskOptions({ small }: { readonly small: boolean }): PodOptions {
   const source = fileURLToPath(new URL('../..', import.meta.url));
   return { mounts: [{ source, target: TESTS, mode: 'ro' }], volume: small ? SMALL : {} };

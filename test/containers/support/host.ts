@@ -112,7 +112,9 @@ async function machineFor(id: string, library: string, dir: string): Promise<Mac
   return machine;
 }
 
-/** Creates the file if it is missing, and lets the node's user read and write it. The file stays this user's. */
+/**
+ * Creates the file if it is missing, and lets the node's user read and write it. The file stays this user's.
+ */
 async function share(file: string): Promise<void> {
   await writeFile(file, '', { flag: 'a' });
   await chmod(file, 0o666);

@@ -32,7 +32,10 @@ const { panels: PANELS } = v.parse(
   JSON.parse(readText('cluster/prometheus/dashboard.json')),
 );
 
-/** The values of a panel's series by their legends. A value that the panel maps to a text appears as that text. */
+/**
+ * The values of a panel's series by their legends. A value that the panel maps to a text appears as that
+ * text.
+ */
 export type PanelValues = Readonly<Record<string, number | string>>;
 
 export interface Dashboard extends AsyncDisposable {
@@ -46,7 +49,10 @@ export function queryOf(title: string): string {
   return panelOf(title).targets[0].expr.replaceAll('$job', 'quorate').replaceAll('$__rate_interval', '5s');
 }
 
-/** Starts a Prometheus with the shipped rules that scrapes every second. Instances are named after their nodes. */
+/**
+ * Starts a Prometheus with the shipped rules that scrapes every second. Instances are named after their
+ * nodes.
+ */
 export async function openDashboard(cluster: Cluster): Promise<Dashboard> {
   const { dir } = cluster.backend;
   const [address = ''] = await freeAddresses(1);

@@ -18,7 +18,8 @@ export interface Nginx extends AsyncDisposable {
 /** Starts nginx. `configure` returns the content of its `http` block, which must listen on `address`. */
 export async function startNginx(cluster: Cluster, configure: (address: string) => string): Promise<Nginx> {
   const dir = await mkdtemp(path.join(cluster.backend.dir, 'nginx-'));
-  // The certificates of the nodes are valid for this host. `freePorts` looks at 127.0.0.1, so it can return their ports.
+  // The certificates of the nodes are valid for this host. `freePorts` looks at 127.0.0.1, so it can return
+  // their ports.
   const { host } = parseEndpoint(cluster.node('n1').client);
   const taken = cluster.nodes.flatMap(({ client, addresses }) => [client, addresses.client, addresses.peer]);
   const ports = await freePorts(taken.length + 1);

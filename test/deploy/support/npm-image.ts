@@ -6,7 +6,10 @@ import { copyFiles, programFiles } from '../../../src/testing/containers/image-f
 import { run } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 
-/** Makes a stand-in for the official Node image from this machine's programs. Its npm uses this machine's registry. */
+/**
+ * Makes a stand-in for the official Node image from this machine's programs. Its npm uses this machine's
+ * registry.
+ */
 export async function importNpmImage(name: string): Promise<void> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-npm-image-'));
   try {

@@ -1,6 +1,6 @@
 /**
- * Asks promtool which alerts would fire if a cluster went on for most of an hour as it did between two readings of its
- * metrics. So the series are those of real nodes, and the rules keep their real times.
+ * Asks promtool which alerts would fire if a cluster went on for most of an hour as it did between two
+ * readings of its metrics. So the series are those of real nodes, and the rules keep their real times.
  */
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -27,7 +27,10 @@ export async function readMetrics(cluster: Cluster): Promise<ReadonlyMap<string,
   return new Map(pages.flat());
 }
 
-/** Returns the sorted names of the alerts in the file `rules` that fire if `minute` happens again every minute. */
+/**
+ * Returns the sorted names of the alerts in the file `rules` that fire if `minute` happens again every
+ * minute.
+ */
 export async function firingAlerts(
   cluster: Cluster,
   rules: string,

@@ -1,6 +1,7 @@
 /**
- * The terminal of an operator and empty machines: containers with systemd, ssh, Node.js and npm from this machine. They
- * share one loopback interface, which has the addresses of the documentation, and have no other network.
+ * The terminal of an operator and empty machines: containers with systemd, ssh, Node.js and npm from this
+ * machine. They share one loopback interface, which has the addresses of the documentation, and have no other
+ * network.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
@@ -19,8 +20,8 @@ const TERMINAL = 'terminal';
 const WITHOUT_WANTS = ['sysinit', 'local-fs', 'sockets', 'timers'];
 
 /**
- * systemd needs a tree of control groups for itself. Where Docker uses version 1, there is none, so the container makes
- * one of version 2.
+ * systemd needs a tree of control groups for itself. Where Docker uses version 1, there is none, so the
+ * container makes one of version 2.
  */
 const INIT = `set -e
 umount --recursive /sys/fs/cgroup
@@ -83,7 +84,10 @@ export class SystemdSite implements AsyncDisposable {
     await rm(this.#dir, { recursive: true, force: true });
   }
 
-  /** Returns the file of the package. Installs it once, to fill the cache that replaces the registry in the machines. */
+  /**
+   * Returns the file of the package. Installs it once, to fill the cache that replaces the registry in the
+   * machines.
+   */
   async #pack(): Promise<string> {
     const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#dir];
     const file = path.join(this.#dir, (await run('npm', pack, { cwd: ROOT })).trim());

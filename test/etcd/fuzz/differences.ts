@@ -1,4 +1,7 @@
-/** The responses in which Quorate may differ from etcd. Each has a row in docs/reference/etcd-compatibility.md, named by its first cell. */
+/**
+ * The responses in which Quorate may differ from etcd. Each has a row in
+ * docs/reference/etcd-compatibility.md, named by its first cell.
+ */
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
 import { isRejection } from '../support/comparison.ts';
@@ -92,7 +95,10 @@ export function listedRejection(question: EtcdCall, response: Json): string | nu
   return REJECTIONS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
 }
 
-/** Whether a request is not sent, because Quorate accepts it and etcd would reject it or change its store otherwise. */
+/**
+ * Whether a request is not sent, because Quorate accepts it and etcd would reject it or change its store
+ * otherwise.
+ */
 export function isLeftOut(
   rpc: EtcdCall['rpc'],
   request: Fields,

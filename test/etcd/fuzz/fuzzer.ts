@@ -1,6 +1,7 @@
 /**
- * Sends generated requests to Quorate and to etcd, and compares the responses. Both stores must go through the same
- * revisions, so writes are sent one at a time. The reads between them are sent all at once, on the same connections.
+ * Sends generated requests to Quorate and to etcd, and compares the responses. Both stores must go through
+ * the same revisions, so writes are sent one at a time. The reads between them are sent all at once, on the
+ * same connections.
  *
  *   epoch   open watches ─► rounds of writes and reads ─► compare the events ─► compaction, locks, maintenance
  */
@@ -166,7 +167,10 @@ export class Fuzzer {
     }
   }
 
-  /** Revokes the leases whose id the server has chosen, and a new one that would expire or that Quorate has shortened. */
+  /**
+   * Revokes the leases whose id the server has chosen, and a new one that would expire or that Quorate has
+   * shortened.
+   */
   async #revokeUnequalLeases({ rpc, request }: EtcdCall, response: Json): Promise<void> {
     const ttl = Number(Object(response).TTL);
     const isUnequal = rpc === rpcs.GRANT && (ttl < 100_000 || ttl > 1e9);
@@ -238,7 +242,10 @@ export class Fuzzer {
     return needsFreeId ? { ...watch, watch_id: freeId } : watch;
   }
 
-  /** Keeps generated watches open on the connections of all other gRPC calls, and compares their events afterwards. */
+  /**
+   * Keeps generated watches open on the connections of all other gRPC calls, and compares their events
+   * afterwards.
+   */
   async #watched(work: () => Promise<void>): Promise<void> {
     const watches = Array.from({ length: WATCHES_PER_EPOCH }, (_, at) => this.#watch(BigInt(1_000 + at)));
     // A stream without watches gets no answer to a progress request.
@@ -247,7 +254,8 @@ export class Fuzzer {
     using quorate = await WatchLog.open(this.#quorate.grpc, watches);
     await work();
     await quorate.caughtUp(this.#requests.revision);
-    // etcd drops a progress request while a watch is behind. If its events never come, the comparison shows it.
+    // etcd drops a progress request while a watch is behind. If its events never come, the comparison shows
+    // it.
     await waitFor(
       'the events of etcd',
       () => etcd.count >= quorate.count || this.differences.length > 0 || undefined,

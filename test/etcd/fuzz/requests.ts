@@ -13,7 +13,9 @@ const SCALARS = new Set<unknown>([types.id64, types.uint64, types.bool, types.by
 const ENUM: types.FieldCodec<number> = { ...types.int64, toJson: (value) => value };
 const exactTypes = new Map<unknown, MessageType<Fields>>();
 
-/** Returns the type that encodes `Fields`. The node's own type cannot express large numbers or unknown enums. */
+/**
+ * Returns the type that encodes `Fields`. The node's own type cannot express large numbers or unknown enums.
+ */
 export function exact(type: MessageType<unknown>): MessageType<Fields> {
   const known =
     exactTypes.get(type) ??

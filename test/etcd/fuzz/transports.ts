@@ -10,7 +10,10 @@ export interface EtcdCall {
   readonly rpc: Rpc<unknown, unknown>;
   readonly via: 'gRPC' | 'JSON';
   readonly request: Fields;
-  /** Set for a stream that stays open. These requests follow, and the call is cancelled after the first response. */
+  /**
+   * Set for a stream that stays open. These requests follow, and the call is cancelled after the first
+   * response.
+   */
   readonly following?: readonly Fields[];
 }
 

@@ -6,7 +6,10 @@ import { WATCH } from '../../support/etcd/methods.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { exact, type Fields } from './requests.ts';
 
-/** Collects what the watches of one stream report. Unlike `Transcript`, it works for watches that never get an event. */
+/**
+ * Collects what the watches of one stream report. Unlike `Transcript`, it works for watches that never get an
+ * event.
+ */
 export class WatchLog implements Disposable {
   /** The reports of each watch, in the order of the requests. */
   readonly reports: Json[][] = [];
@@ -40,8 +43,8 @@ export class WatchLog implements Disposable {
   }
 
   /**
-   * Resolves when the server has answered a progress request. Rejects if the stream has failed. Watches that start after
-   * `revision` are cancelled, because they would prevent the answer.
+   * Resolves when the server has answered a progress request. Rejects if the stream has failed. Watches that
+   * start after `revision` are cancelled, because they would prevent the answer.
    */
   async caughtUp(revision: number): Promise<void> {
     for (const [id, report] of this.#byId) {

@@ -494,7 +494,10 @@ async function kubectl(...args: readonly string[]): Promise<string> {
   return await plane.kubectl(['--namespace=store', ...args]);
 }
 
-/** Runs the command line in the pod of the client until it succeeds. It gives a node only two seconds to answer. */
+/**
+ * Runs the command line in the pod of the client until it succeeds. It gives a node only two seconds to
+ * answer.
+ */
 async function quorate(...args: readonly string[]): Promise<string> {
   const exec = ['--namespace=apps', 'exec', 'client', '--', 'quorate', ...args];
   return await waitFor(`quorate ${args.join(' ')}`, () => plane.kubectl(exec), WAIT_TIMEOUT_MS);
@@ -533,7 +536,10 @@ async function untilArchived(): Promise<string> {
   return await waitFor(`revision ${revision} in the archive`, probe, WAIT_TIMEOUT_MS);
 }
 
-/** Asserts the number of data volumes, and that none is `Terminating`, as a deleted claim is until its pod stops. */
+/**
+ * Asserts the number of data volumes, and that none is `Terminating`, as a deleted claim is until its pod
+ * stops.
+ */
 async function expectBoundClaims(count: number): Promise<void> {
   const claims = await kubectl('get', 'pvc', `--selector=${NODES}`, '--no-headers');
   expect(linesOf(claims).map((line) => line.split(/ +/u)[1])).toEqual(Array(count).fill('Bound'));
@@ -610,7 +616,10 @@ async function readTotals(): Promise<Totals> {
   return JSON.parse(lines.trim().split('\n').at(-1) ?? '');
 }
 
-/** Waits for further calls of the client, and asserts that none has failed since its start, and that its watch is complete. */
+/**
+ * Waits for further calls of the client, and asserts that none has failed since its start, and that its watch
+ * is complete.
+ */
 async function expectNoFailedCall(): Promise<void> {
   const { counted } = await waitFor('the totals of the client', readTotals, WAIT_TIMEOUT_MS);
   const totals = await waitFor('further calls, and their events', async () => {

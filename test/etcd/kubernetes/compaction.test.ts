@@ -1,6 +1,6 @@
 /**
- * The API server compacts once per interval, to the revision of one interval before. Default retention must keep
- * everything after that revision, even beyond its budget of 32 MiB for older history.
+ * The API server compacts once per interval, to the revision of one interval before. Default retention must
+ * keep everything after that revision, even beyond its budget of 32 MiB for older history.
  * `QUORATE_KUBERNETES_COMPACTION=default` uses the API server's default interval, and takes 16 minutes.
  *
  * @module-tag long

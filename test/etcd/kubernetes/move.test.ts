@@ -1,5 +1,6 @@
 /**
- * An API server with data on etcd moves to Quorate and back, with the steps of docs/guide/etcd.md. The tests run in order.
+ * An API server with data on etcd moves to Quorate and back, with the steps of docs/guide/etcd.md. The tests
+ * run in order.
  *
  * @module-tag long
  * @module-tag kubernetes
@@ -22,7 +23,10 @@ import { peerUrlOf, Store } from './support/store.ts';
 
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const EVENTS = '/api/v1/namespaces/default/events';
-/** What the API server creates by itself, and what the test adds. The first is in the store as JSON, the others as protobuf. */
+/**
+ * What the API server creates by itself, and what the test adds. The first is in the store as JSON, the
+ * others as protobuf.
+ */
 const COLLECTIONS = [
   '/apis/apiregistration.k8s.io/v1/apiservices',
   '/apis/rbac.authorization.k8s.io/v1/clusterroles',

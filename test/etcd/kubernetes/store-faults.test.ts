@@ -1,6 +1,7 @@
 /**
  * The leader of the store fails under an API server with load, a controller manager and a scheduler.
- * `QUORATE_KUBERNETES_STORE=etcd` runs the same on etcd, for the table in docs/reference/etcd-compatibility.md.
+ * `QUORATE_KUBERNETES_STORE=etcd` runs the same on etcd, for the table in
+ * docs/reference/etcd-compatibility.md.
  *
  * @module-tag long
  * @module-tag kubernetes
@@ -17,11 +18,17 @@ import { networkOfFile } from './support/network.ts';
 import { type Member, Store } from './support/store.ts';
 
 const KIND = process.env['QUORATE_KUBERNETES_STORE'] === 'etcd' ? 'etcd' : 'quorate';
-/** The default is five minutes. A watch that has not heard of the compacted revision cannot resume at another node. */
+/**
+ * The default is five minutes. A watch that has not heard of the compacted revision cannot resume at another
+ * node.
+ */
 const COMPACTION_INTERVAL = '15s';
 const CACHES_BUILT = 'apiserver_watch_cache_initializations_total';
 const DOWN_MS = 5_000;
-/** Below ten seconds: a controller gives up its lease if two requests in a row wait five seconds for a paused node. */
+/**
+ * Below ten seconds: a controller gives up its lease if two requests in a row wait five seconds for a paused
+ * node.
+ */
 const PAUSED_MS = 5_000;
 const CUT_OFF_MS = 12_000;
 

@@ -16,7 +16,10 @@ export async function pathOf(program: 'vault' | 'coredns' | 'traefik'): Promise<
   return path.join(await provideFromConda(CLIENTS_OF_ETCD), program);
 }
 
-/** Starts a program in a directory of its own, until the end of the test. If the test fails, its output is printed. */
+/**
+ * Starts a program in a directory of its own, until the end of the test. If the test fails, its output is
+ * printed.
+ */
 export async function startProgram(
   command: Command,
   isReady: () => Promise<boolean>,
@@ -37,8 +40,8 @@ interface Jobs {
 }
 
 /**
- * Runs one job after another while the leader is killed and started again. Every node is that leader once, so the
- * program loses the node that it uses, whichever that is.
+ * Runs one job after another while the leader is killed and started again. Every node is that leader once, so
+ * the program loses the node that it uses, whichever that is.
  */
 export async function workThroughKills(
   cluster: Cluster,

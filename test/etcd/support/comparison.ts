@@ -178,8 +178,9 @@ async function jsonResponse(url: string, body: string): Promise<Json> {
 }
 
 /**
- * Returns an error of the JSON gateway in the form that Quorate uses. Debian builds 3.5 with a newer gateway, which
- * leaves out `error`, or wraps the whole error of a stream in it. etcd 3.4 has the status 412 where 3.5 has 400.
+ * Returns an error of the JSON gateway in the form that Quorate uses. Debian builds 3.5 with a newer gateway,
+ * which leaves out `error`, or wraps the whole error of a stream in it. etcd 3.4 has the status 412 where 3.5
+ * has 400.
  */
 export function inGatewayForm(response: Json): Json {
   const { http, error, ...rest } = Object(response);

@@ -2,7 +2,9 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { ProcessGroup } from '../../support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
 
-/** One real etcd with an empty directory of its own. Both are removed on disposal, and if the owner crashes. */
+/**
+ * One real etcd with an empty directory of its own. Both are removed on disposal, and if the owner crashes.
+ */
 export class EtcdProcess implements AsyncDisposable {
   /** `host:port` for clients. */
   readonly client: string;

@@ -9,7 +9,9 @@ export function endpointsFor(nodes: readonly LocalNode[]): string {
   return `--endpoints=${nodes.map(({ client }) => client).join(',')}`;
 }
 
-/** Returns what `etcdctl` prints. Rejects if it fails. Without `nodes`, the arguments must name the endpoints. */
+/**
+ * Returns what `etcdctl` prints. Rejects if it fails. Without `nodes`, the arguments must name the endpoints.
+ */
 export async function etcdctl(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(
     'etcdctl',

@@ -88,8 +88,8 @@ export function tokenOf(holder: Holder): string {
 }
 
 /**
- * A node with TLS, a token for each `Holder`, access rules, and an audit trail that includes all writes. It trusts this
- * machine as a proxy.
+ * A node with TLS, a token for each `Holder`, access rules, and an audit trail that includes all writes. It
+ * trusts this machine as a proxy.
  */
 export class SecuredNode implements AsyncDisposable {
   readonly #cluster: Cluster;
@@ -211,8 +211,8 @@ export class SecuredNode implements AsyncDisposable {
   }
 
   /**
-   * Sends a request over HTTP/1.1: a POST to the JSON gateway, or a GET if there is no body. With `client`, it is sent as
-   * by a proxy for that address.
+   * Sends a request over HTTP/1.1: a POST to the JSON gateway, or a GET if there is no body. With `client`,
+   * it is sent as by a proxy for that address.
    */
   async http(holder: Holder | null, where: string, body?: object, client?: string): Promise<HttpAnswer> {
     const headers = {
@@ -224,7 +224,9 @@ export class SecuredNode implements AsyncDisposable {
     return await this.#send(where, options, body);
   }
 
-  /** Returns the records of clients that were added to the audit trail, once one of them contains the text. */
+  /**
+   * Returns the records of clients that were added to the audit trail, once one of them contains the text.
+   */
   async trailUntil(last: string): Promise<readonly unknown[]> {
     const lines = await waitFor(`a record with ${last}`, async () => {
       const complete = (await readFile(this.#auditFile, 'utf8')).split('\n').slice(0, -1);

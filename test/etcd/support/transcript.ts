@@ -5,7 +5,9 @@ import type { WatchCreateRequest, WatchResponse } from '../../../src/etcd/schema
 import type { EtcdConnection, Stream } from '../../support/etcd/connection.ts';
 import { WATCH } from '../../support/etcd/methods.ts';
 
-/** Every range that is watched has to contain this key. A watch is complete when it has reported its deletion. */
+/**
+ * Every range that is watched has to contain this key. A watch is complete when it has reported its deletion.
+ */
 export const LAST_KEY = 'z';
 
 const REJECTED = -1n;
@@ -40,7 +42,8 @@ async function read(
       const own: string[] = [];
       reports.push(own);
       if (id !== REJECTED) placeOf.set(id, own);
-      // Clients continue after this revision. So a watch of the past begins with the one before it, not with the present.
+      // Clients continue after this revision. So a watch of the past begins with the one before it, not with
+      // the present.
       const revision = watches[reports.length - 1]?.start_revision === undefined ? header?.revision : 'own';
       own.push(JSON.stringify({ ...rest, isRejected: id === REJECTED, revision }));
       if (reports.length === watches.length) isOpened();

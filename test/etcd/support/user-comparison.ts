@@ -1,4 +1,6 @@
-/** Asks etcd and Quorate the same as one of their users, and collects the differences between their responses. */
+/**
+ * Asks etcd and Quorate the same as one of their users, and collects the differences between their responses.
+ */
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
@@ -27,7 +29,10 @@ const ABOUT_THE_SERVER = new Set<unknown>([
 const UNTRANSLATED_ERRORS = /^\/v3(?:lock|election)pb|Maintenance\/(?:Defragment|Hash|Snapshot)/u;
 const LOGIN_ERROR = /(etcdserver: (?:user name is empty|invalid auth token))$/u;
 
-/** The name of a user who has logged in; null for a client without a token. Any other name is sent as the token. */
+/**
+ * The name of a user who has logged in; null for a client without a token. Any other name is sent as the
+ * token.
+ */
 export type Sender = string | null;
 
 export class UserComparison {

@@ -1,4 +1,7 @@
-/** The fault matrix (docs/internals/fault-matrix.md): each row is a scenario, or contains the reason why there is none. */
+/**
+ * The fault matrix (docs/internals/fault-matrix.md): each row is a scenario, or contains the reason why there
+ * is none.
+ */
 
 import {
   compactionUnderReads,
@@ -71,8 +74,8 @@ export interface ScenarioRow {
   readonly type: 'scenario';
   readonly scenario: Scenario;
   /**
-   * Where and why the row runs on only one kind of cluster. If it is missing, the row runs on every cluster that
-   * supports its faults.
+   * Where and why the row runs on only one kind of cluster. If it is missing, the row runs on every cluster
+   * that supports its faults.
    */
   readonly only?: { readonly on: ClusterKind; readonly why: string };
 }

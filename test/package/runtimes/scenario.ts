@@ -1,4 +1,7 @@
-/** What a program does with the SDK. Every runtime runs this file, so it uses only JavaScript and `AbortController`. */
+/**
+ * What a program does with the SDK. Every runtime runs this file, so it uses only JavaScript and
+ * `AbortController`.
+ */
 import type * as Sdk from '../../../src/client/index.ts';
 import type { msgpack as Msgpack } from '../../../src/client/msgpack/index.ts';
 

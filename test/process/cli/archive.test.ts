@@ -121,7 +121,9 @@ test('a restarted node still misses an archive that has stopped, until a backup 
   expect((await node.status()).archiveMsAgo).toBeNull();
 });
 
-/** Sixteen writers that put, delete and increment a few keys, and note when each revision was acknowledged. */
+/**
+ * Sixteen writers that put, delete and increment a few keys, and note when each revision was acknowledged.
+ */
 class MixedLoad {
   readonly acknowledged: { readonly revision: number; readonly timeMs: number }[] = [];
   readonly #writers: readonly Promise<void>[];

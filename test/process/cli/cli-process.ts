@@ -82,8 +82,8 @@ export class RunningCommand implements AsyncDisposable {
   }
 
   /**
-   * Waits until the input has been accepted. If it is larger than a pipe's buffer, this proves that the command reads
-   * it.
+   * Waits until the input has been accepted. If it is larger than a pipe's buffer, this proves that the
+   * command reads it.
    */
   async writeInput(input: Uint8Array): Promise<void> {
     await new Promise((resolve) => {

@@ -35,8 +35,8 @@ async function doctor({ nodes }: Addressed): Promise<Told> {
 }
 
 /**
- * Waits until the doctor reports the cause. Links are closed after ten heartbeats, and disks are measured over many
- * syncs.
+ * Waits until the doctor reports the cause. Links are closed after ten heartbeats, and disks are measured
+ * over many syncs.
  */
 async function toldOf(cluster: Addressed, cause: string): Promise<Told> {
   return await waitFor(

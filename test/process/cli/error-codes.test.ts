@@ -42,7 +42,10 @@ const REJECTED: Calls = {
   ABORTED: (db) => db.get('text', { signal: AbortSignal.abort() }),
 };
 
-/** Where the other codes are tested. For example, a node that does not start has no clients that could get an error. */
+/**
+ * Where the other codes are tested. For example, a node that does not start has no clients that could get an
+ * error.
+ */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   NOT_FOUND: 'test/process/cli/keys.test.ts',
   LOCK_LOST: 'test/process/cli/lock.test.ts',

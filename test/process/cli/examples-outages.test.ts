@@ -1,5 +1,6 @@
 /**
- * Applications copy the examples, so each must keep working after faults. Those with dependencies have such a test of their own.
+ * Applications copy the examples, so each must keep working after faults. Those with dependencies have such a
+ * test of their own.
  * @module-tag long
  */
 import { fileURLToPath } from 'node:url';

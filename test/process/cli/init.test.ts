@@ -1,5 +1,6 @@
 /**
- * Tests `quorate init` on real processes. test/process/node/second-cluster.test.ts has the nodes that lose their data.
+ * Tests `quorate init` on real processes. test/process/node/second-cluster.test.ts has the nodes that lose
+ * their data.
  * @module-tag long
  */
 import { once } from 'node:events';
@@ -137,7 +138,8 @@ test.for(['flag', 'variable'])(
     await using cluster = await planCluster({ nodes: 1 });
     const { client, peer, dataDir } = cluster.node('n1');
     const wildcard = client.replace(/^[^:]+/u, '0.0.0.0');
-    // With a flag, the variable has the image's default. Another port keeps other tests' nodes out of this one.
+    // With a flag, the variable has the image's default. Another port keeps other tests' nodes out of this
+    // one.
     const env = { QUORATE_CLIENT: source === 'flag' ? peer : wildcard };
     const flags = `--id n1 --cluster c --peers n1=${peer} --insecure`.split(' ');
     const clientFlags = source === 'flag' ? ['--client', wildcard] : [];
@@ -245,7 +247,8 @@ test.for([
     const victim = cluster.node(id);
     for (const node of cluster.nodes) node.launch();
     await waiting(cluster.nodes);
-    // The first sync is that of the new identity file, the second that of its directory after the file was renamed.
+    // The first sync is that of the new identity file, the second that of its directory after the file was
+    // renamed.
     await cluster.crashAtSync(victim, when === 'before' ? 1 : 2, when);
     await initAtOnce(victim).catch(() => null);
     await victim.exit;

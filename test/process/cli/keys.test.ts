@@ -168,7 +168,8 @@ describe('without a quorum', () => {
     const [first, second, third] = cluster.nodes;
     if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
     await ok('put', 'before', 'one');
-    // The local read needs the write on the first node, which may not be part of the majority that acknowledged it.
+    // The local read needs the write on the first node, which may not be part of the majority that
+    // acknowledged it.
     await cluster.fullyRecovered();
     await second.kill9();
     await third.kill9();

@@ -17,7 +17,10 @@ interface Kept extends AsyncDisposable {
   readonly command: RunningCommand;
 }
 
-/** Grants a lease with the key `held`. It is renewed only by the command after that has printed its first line. */
+/**
+ * Grants a lease with the key `held`. It is renewed only by the command after that has printed its first
+ * line.
+ */
 async function keptAlive(cluster: Cluster, ttlMs: number, ...flags: readonly string[]): Promise<Kept> {
   const program = await cluster.connect();
   const { id } = await program.leases.grant({ ttlMs });

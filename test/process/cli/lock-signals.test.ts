@@ -19,8 +19,8 @@ const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const CTRL_C = '\u0003';
 
 /**
- * Returns a program that prints the signals that it receives. After the last of them, a line on standard input ends
- * it.
+ * Returns a program that prints the signals that it receives. After the last of them, a line on standard
+ * input ends it.
  */
 function hears(...signals: readonly NodeJS.Signals[]): string {
   return `
@@ -35,8 +35,8 @@ function alone(program: string): readonly string[] {
 }
 
 /**
- * Runs the program in a shell, as most commands are started. The shell waits for the program, and a signal ends it
- * first.
+ * Runs the program in a shell, as most commands are started. The shell waits for the program, and a signal
+ * ends it first.
  */
 function behindShell(program: string): readonly string[] {
   return ['--', 'sh', '-c', '"$0" -e "$1"; exit 4', process.execPath, program];
@@ -107,7 +107,9 @@ test('when a lock is lost, all processes of the command are terminated, whether 
 
 const SIGNAL_IGNORED = `${hears('SIGTERM')} process.on('SIGHUP', () => {});`;
 
-/** Starts a second holder, whose command prints whether the process still runs. Returns what it has printed. */
+/**
+ * Starts a second holder, whose command prints whether the process still runs. Returns what it has printed.
+ */
 async function seenByNextHolder(lock: readonly string[], pid: string | undefined): Promise<string> {
   const look = `grep -qs '^State:.[^Z]' /proc/${pid}/status && echo running || echo ended`;
   return (await quorate([...lock, '--', 'sh', '-c', look])).out;

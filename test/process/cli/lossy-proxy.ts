@@ -1,4 +1,7 @@
-/** Stands before the client port of a node. It lets the node carry out a change, and then closes instead of answering. */
+/**
+ * Stands before the client port of a node. It lets the node carry out a change, and then closes instead of
+ * answering.
+ */
 import { once } from 'node:events';
 import {
   createServer as createHttpServer,

@@ -1,4 +1,6 @@
-/** Every command that changes a cluster loses the response to its change: only the first time, and every time. */
+/**
+ * Every command that changes a cluster loses the response to its change: only the first time, and every time.
+ */
 import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, onTestFinished, test } from 'vitest';

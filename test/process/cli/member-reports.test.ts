@@ -30,7 +30,9 @@ function namesIn(response: Listed | number): string | number {
         .join();
 }
 
-/** Returns what the nodes list at this moment: over HTTP, and over the etcd API with both kinds of request. */
+/**
+ * Returns what the nodes list at this moment: over HTTP, and over the etcd API with both kinds of request.
+ */
 async function lists(nodes: readonly LocalNode[]): Promise<readonly (string | number)[]> {
   const responses = nodes.flatMap((node) => [
     asked(node, '/v3/cluster/member/list', { linearizable: true }),

@@ -31,8 +31,8 @@ test('a node reports its work to Prometheus', async () => {
   const [node] = cluster.nodes;
   const metrics = await scrape(node?.client ?? '');
   const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
-  // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state ages.
-  // A single node has no peers, and neither a client of etcd nor an archive has called it.
+  // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state
+  // ages. A single node has no peers, and neither a client of etcd nor an archive has called it.
   const absent = METRICS.filter(({ name }) => !families.has(name)).map(({ name }) => name);
   expect(absent.toSorted()).toEqual([
     'etcd_network_peer_received_bytes_total',

@@ -1,6 +1,6 @@
 /**
- * A node that cannot continue prints a command for the operator. This test runs each of them exactly as printed, until
- * the cluster is complete again.
+ * A node that cannot continue prints a command for the operator. This test runs each of them exactly as
+ * printed, until the cluster is complete again.
  * @module-tag long
  * @module-tag linux
  */

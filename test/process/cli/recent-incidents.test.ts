@@ -73,7 +73,8 @@ test('slow commits from lost packets are named, also after the network has heale
   const n2 = cluster.node('n2');
   const n3 = cluster.node('n3');
   const load = new PutLoad(await cluster.connect());
-  // The proxies resend sooner than TCP's timeout. Writes take up to 2 s at 40 %, but at 25 % hardly one is slow.
+  // The proxies resend sooner than TCP's timeout. Writes take up to 2 s at 40 %, but at 25 % hardly one is
+  // slow.
   for (const each of [link(n1, n2), link(n1, n3), link(n2, n3)]) await cluster.lose(each, 40);
   await untilTold(cluster, 'commits-slow');
   await cluster.heal();

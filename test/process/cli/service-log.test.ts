@@ -1,5 +1,6 @@
 /**
- * The log format of a node and of the backup job. test/deploy/systemd-host.test.ts reads it from a real journal.
+ * The log format of a node and of the backup job. test/deploy/systemd-host.test.ts reads it from a real
+ * journal.
  * @module-tag linux
  */
 import { mkdtemp, readFile, rm } from 'node:fs/promises';

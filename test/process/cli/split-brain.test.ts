@@ -13,7 +13,10 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
-/** Returns the error of `connect`, or the warning if a busy machine has delayed a node's response beyond the wait. */
+/**
+ * Returns the error of `connect`, or the warning if a busy machine has delayed a node's response beyond the
+ * wait.
+ */
 async function conflictOf(url: string): Promise<unknown> {
   try {
     await using db = await connect(url);

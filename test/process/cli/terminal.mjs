@@ -6,8 +6,8 @@ const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.u
 const line = [process.execPath, MAIN, ...process.argv.slice(2)].map(
   (word) => `'${word.replaceAll("'", String.raw`'\''`)}'`,
 );
-// Without `exec`, some shells stay as the parent of the command, and would end after the Ctrl-C that is meant for
-// it.
+// Without `exec`, some shells stay as the parent of the command, and would end after the Ctrl-C that is meant
+// for it.
 const terminal = spawn(
   'script',
   ['--quiet', '--return', '--command', `exec ${line.join(' ')}`, '/dev/null'],

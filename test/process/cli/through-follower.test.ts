@@ -1,5 +1,6 @@
 /**
- * The nodes advertise an address at which nothing listens, so a command reaches only the follower that it is given.
+ * The nodes advertise an address at which nothing listens, so a command reaches only the follower that it is
+ * given.
  * @module-tag long
  */
 import { copyFile, mkdir } from 'node:fs/promises';

@@ -56,8 +56,8 @@ testOverTrials(
       err: expect.stringContaining('error[TRANSFER_REJECTED]: '),
     });
     stopped.resume();
-    // The leader has closed its connection to the paused node, and needs that node for a majority after the kill. A
-    // write that all nodes have applied proves that the two are connected again.
+    // The leader has closed its connection to the paused node, and needs that node for a majority after the
+    // kill. A write that all nodes have applied proves that the two are connected again.
     const db = await cluster.connect();
     await db.put('resumed', stopped.id);
     await cluster.fullyRecovered();

@@ -43,7 +43,10 @@ async function goTo(page: Page, view: string): Promise<void> {
   await page.evaluate(`location.hash = '#/${view}'`);
 }
 
-/** Collects in `warnings` what the page says about leaders and logins, even for an instant. A slow machine has others. */
+/**
+ * Collects in `warnings` what the page says about leaders and logins, even for an instant. A slow machine has
+ * others.
+ */
 const RECORD_WARNINGS = `window.warnings = new Set();
   new MutationObserver(() => {
     for (const { outerHTML } of document.querySelectorAll('#summary.bad, .state.warn, .gap, main li:is(.warn, .bad)'))

@@ -1,4 +1,7 @@
-/** The Arguments contract: an option means the same everywhere, and no option or argument of a write is ignored. */
+/**
+ * The Arguments contract: an option means the same everywhere, and no option or argument of a write is
+ * ignored.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -263,7 +266,10 @@ const ROWS = Object.entries(API).flatMap(([subject, { target, methods }]) =>
 );
 const ALL_OPTIONS = [...new Set(ROWS.flatMap(({ options }) => options)), 'misspelled'];
 
-/** Returns the error code of a call, or `ok`. For an iterable, it reads one item, and returns `yielded` if there is one. */
+/**
+ * Returns the error code of a call, or `ok`. For an iterable, it reads one item, and returns `yielded` if
+ * there is one.
+ */
 async function outcomeOf(call: () => unknown): Promise<string> {
   try {
     const result = Object(await call());

@@ -15,8 +15,8 @@ import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts';
 
 /**
- * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the expected
- * reason.
+ * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the
+ * expected reason.
  */
 const UNSAFE = [
   {

@@ -1,5 +1,6 @@
 /**
- * Particular disk errors on a standalone node. test/faults/file-operations.test.ts fails every kind of file operation.
+ * Particular disk errors on a standalone node. test/faults/file-operations.test.ts fails every kind of file
+ * operation.
  * @module-tag cc
  */
 import { readdir, readFile, writeFile } from 'node:fs/promises';

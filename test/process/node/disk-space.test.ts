@@ -23,8 +23,8 @@ const SMALL_RESERVE = 30 * MIB;
 /** Below the reserve, and more than a test writes. */
 const SHORT = 40 * MIB;
 /**
- * An unneeded node stops when it has less than an eighth of its reserve, after three checks of its disk. The data
- * that is written during these seconds must fit on the disk, however fast the machine is.
+ * An unneeded node stops when it has less than an eighth of its reserve, after three checks of its disk. The
+ * data that is written during these seconds must fit on the disk, however fast the machine is.
  */
 const LARGE_RESERVE = 384 * MIB;
 const NEARLY_FULL = 40 * MIB;
@@ -157,8 +157,8 @@ test.for<readonly [string, boolean]>([
     await Promise.all(
       Array.from({ length: 80 }, (_, at) => db.put(`fill/${at}`, value, { timeoutMs: MINUTE_MS })),
     );
-    // A node that is behind still has to write up to 40 MiB. With so little free space it would stop, which is
-    // correct.
+    // A node that is behind still has to write up to 40 MiB. With so little free space it would stop, which
+    // is correct.
     await caughtUp(cluster);
     for (const node of cluster.nodes.slice(1)) await disks.diskOf(node).leaveFree(12 * MIB);
     await rejectsPuts(cluster, db);

@@ -1,5 +1,6 @@
 /**
- * Tests that with `--log-level debug` the logs contain the reasons for elections and for the routing of writes.
+ * Tests that with `--log-level debug` the logs contain the reasons for elections and for the routing of
+ * writes.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

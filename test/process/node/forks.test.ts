@@ -1,5 +1,6 @@
 /**
- * Older copies of data directories start a second history under the same cluster id. Then the two histories meet.
+ * Older copies of data directories start a second history under the same cluster id. Then the two histories
+ * meet.
  * @module-tag long
  */
 import { cp, rename, rm } from 'node:fs/promises';
@@ -18,7 +19,10 @@ interface Fork {
   readonly lostKeys: number;
   /** How the nodes that have the lost keys go away. */
   readonly away: 'stop' | 'kill9' | 'pause';
-  /** Whether the first history elects a leader after the copy, in the term that the second history will use too. */
+  /**
+   * Whether the first history elects a leader after the copy, in the term that the second history will use
+   * too.
+   */
   readonly reusesTerm: boolean;
 }
 
@@ -160,8 +164,8 @@ async function copiedInitialMember({ nodes: [initialMember] }: Cluster): Promise
 }
 
 /**
- * Lets a majority lose writes: some of its nodes have missed them, and one is replaced by an older copy. That majority
- * then writes other keys, and the nodes that have the lost writes return.
+ * Lets a majority lose writes: some of its nodes have missed them, and one is replaced by an older copy. That
+ * majority then writes other keys, and the nodes that have the lost writes return.
  */
 async function fork(
   cluster: Cluster,
@@ -196,7 +200,10 @@ async function fork(
   return { behind, ahead };
 }
 
-/** Expects that the nodes `ending` stop, that all nodes raise the alarm, and that the nodes `going` on still serve. */
+/**
+ * Expects that the nodes `ending` stop, that all nodes raise the alarm, and that the nodes `going` on still
+ * serve.
+ */
 async function expectStopped(
   cluster: Cluster,
   ending: readonly LocalNode[],
@@ -221,7 +228,10 @@ async function expectStopped(
   expect(new Set((await caughtUp(cluster, going)).map(stateOf)).size).toBe(1);
 }
 
-/** Waits until the node has stopped because of a fork, checks that it serves nothing, and returns the fork's index. */
+/**
+ * Waits until the node has stopped because of a fork, checks that it serves nothing, and returns the fork's
+ * index.
+ */
 async function stopped(node: LocalNode): Promise<number | undefined> {
   const { forks, waitingFor } = await waitFor(`${node.id} stops`, async () => {
     const status = await node.status().catch(() => null);

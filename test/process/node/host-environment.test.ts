@@ -1,4 +1,6 @@
-/** Tests nodes in slow, incomplete or unusual host environments. docs/operate/node-behavior.md has the table. */
+/**
+ * Tests nodes in slow, incomplete or unusual host environments. docs/operate/node-behavior.md has the table.
+ */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -59,8 +61,8 @@ async function place(): Promise<Place> {
 }
 
 /**
- * Returns the status of a put, or 0 if the connection fails. In Node.js 20, the first `fetch` of a process may never
- * end if the server closes its connection at once.
+ * Returns the status of a put, or 0 if the connection fails. In Node.js 20, the first `fetch` of a process
+ * may never end if the server closes its connection at once.
  */
 async function put(client: string): Promise<number> {
   const sent = request(`http://${client}/v1/kv/a`, { method: 'PUT', agent: false }).on('error', () => {});
@@ -82,7 +84,10 @@ async function descriptorsOf({ pid }: RunningCommand): Promise<number> {
   return (await readdir(`/proc/${pid}/fd`)).length;
 }
 
-/** Opens connections one after the other, which stay open until the test ends. The node may reject or close them. */
+/**
+ * Opens connections one after the other, which stay open until the test ends. The node may reject or close
+ * them.
+ */
 async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', count: number): Promise<void> {
   const [host, port] = client.split(':');
   const open = async (): Promise<Pick<Socket, 'destroy'> | { terminate(): void }> => {
@@ -171,7 +176,10 @@ test.for([
   },
 );
 
-/** Returns the variables that give a process the name service of name-service.c. All names lead to the host of `client`. */
+/**
+ * Returns the variables that give a process the name service of name-service.c. All names lead to the host of
+ * `client`.
+ */
 async function nameService({ dir, client }: Pick<Place, 'dir' | 'client'>): Promise<Record<string, string>> {
   return {
     LD_PRELOAD: await compileLibrary('name-service', dir),

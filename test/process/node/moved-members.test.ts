@@ -12,8 +12,8 @@ test('when members move with their data, the others find them without a restart'
   const db = await cluster.connect();
   await db.put('before', 'the move');
 
-  // Of two nodes, the one with the smaller id connects. So n2 finds the leader, but n1 does not find n2, which it
-  // needs when n3 has moved.
+  // Of two nodes, the one with the smaller id connects. So n2 finds the leader, but n1 does not find n2,
+  // which it needs when n3 has moved.
   const asked = { method: 'POST', headers: { 'quorate-request': '1' } };
   await waitFor('n3 to lead', async () => {
     // The leader rejects or abandons a transfer while n3 is slow to answer, and does not repeat it.

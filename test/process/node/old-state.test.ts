@@ -11,7 +11,10 @@ import type { RunningNode } from '../../../src/server/node/node.ts';
 import { formatEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { Nodes, until } from '../../support/in-process-nodes.ts';
 
-/** Makes the node's state wrong from the next entry on, so that the node fetches another one. Returns the state. */
+/**
+ * Makes the node's state wrong from the next entry on, so that the node fetches another one. Returns the
+ * state.
+ */
 function spoil(node: RunningNode): WeakRef<object> {
   const machine = node.runtime?.machine ?? expect.unreachable();
   const begin = machine.begin.bind(machine);

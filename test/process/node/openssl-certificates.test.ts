@@ -1,6 +1,6 @@
 /**
- * Runs a cluster with certificates that plain `openssl` has made. One root has an intermediate CA for peers and one for
- * clients; an unrelated CA is also trusted for clients.
+ * Runs a cluster with certificates that plain `openssl` has made. One root has an intermediate CA for peers
+ * and one for clients; an unrelated CA is also trusted for clients.
  *
  * @module-tag long
  */
@@ -26,7 +26,9 @@ const BOTH = [...LEAF, 'extendedKeyUsage=serverAuth,clientAuth'];
 const RULES =
   'user plain  readwrite app/*\nuser both  read app/*\nuser spiffe://example.org/app  read app/*\n';
 
-/** Makes the directory `name` with a key, and a certificate that is followed by that of its intermediate CA. */
+/**
+ * Makes the directory `name` with a key, and a certificate that is followed by that of its intermediate CA.
+ */
 async function issue(
   base: string,
   name: string,
@@ -132,8 +134,8 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect(await rejectionOf(n2.peer, dir('false-n1'))).toContain('a client certificate was sent');
   expect(await rejectionOf(n2.peer, dir('foreign-n1'))).toContain('not signed by the trusted CA');
 
-  // `both` gets through the handshake of the peer port. It is a node only after `member add` with its name: a client
-  // could state any address.
+  // `both` gets through the handshake of the peer port. It is a node only after `member add` with its name: a
+  // client could state any address.
   const [client = '', peer = ''] = await freeAddresses(2);
   const peers = `${cluster.backend.peers},both=${peer}`;
   const start = ['start', '--id', 'both', '--cluster', 'test', '--data', dir('data'), '--peers', peers];

@@ -1,5 +1,6 @@
 /**
- * What the holder of a certificate that allows `server auth` can do on the peer port, if its name is not a member's.
+ * What the holder of a certificate that allows `server auth` can do on the peer port, if its name is not a
+ * member's.
  * @module-tag long
  */
 import { once } from 'node:events';
@@ -18,7 +19,9 @@ import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 
 const INCARNATION = 'a'.repeat(32);
 
-/** Returns a request that claims another history with a leader and more voters, to which a node must yield. */
+/**
+ * Returns a request that claims another history with a leader and more voters, to which a node must yield.
+ */
 function forgedFork(nodeId: string, clusterName: string, clusterId: string | null): JoinRequest {
   const terms = Array.from({ length: 20 }, (_, at) => ({ from: at + 1, term: at + 1, id: 7 }));
   const voters = ['a', 'b', 'c', 'd', 'e'].map((name) => memberId(name, INCARNATION));

@@ -10,7 +10,8 @@ import { milliseconds, report } from '../../support/report.ts';
 
 const IN_FLIGHT = 64;
 /**
- * Sessions are part of the state and are renewed every 20 s. Without them, states can be compared across a restart.
+ * Sessions are part of the state and are renewed every 20 s. Without them, states can be compared across a
+ * restart.
  */
 const NO_SESSION = { sessions: false };
 
@@ -44,7 +45,8 @@ test('five nodes keep every acknowledged record at its revision when two leaders
 });
 
 /**
- * Kills the current leader under load. Resolves when another leader exists and, if allowed, the killed node runs again.
+ * Kills the current leader under load. Resolves when another leader exists and, if allowed, the killed node
+ * runs again.
  */
 function killLeader(
   cluster: Cluster,

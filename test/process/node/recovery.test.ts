@@ -72,8 +72,8 @@ test('while another node is down, a node that lost data waits to be admitted, al
   await caughtUp(cluster);
   const [corrupt, away] = await cluster.followers();
   if (corrupt === undefined || away === undefined) expect.unreachable('three nodes have two followers');
-  // A graceful stop records all writes in the watermark file. After a kill, that file can lack the last few writes,
-  // which are half of this short log, and the node would not notice their loss.
+  // A graceful stop records all writes in the watermark file. After a kill, that file can lack the last few
+  // writes, which are half of this short log, and the node would not notice their loss.
   await Promise.all([corrupt.stop(), away.kill9()]);
   await spoil(path.join(corrupt.dataDir, 'log'));
 

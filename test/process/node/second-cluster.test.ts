@@ -11,7 +11,9 @@ import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type CommandResult, quorate } from '../cli/cli-process.ts';
 
-/** A cluster that was bootstrapped by some of its nodes. Their `--peers` still lists only the initial members. */
+/**
+ * A cluster that was bootstrapped by some of its nodes. Their `--peers` still lists only the initial members.
+ */
 class Grown {
   readonly cluster: Cluster;
   readonly initialMembers: readonly LocalNode[];

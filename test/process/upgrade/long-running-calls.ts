@@ -6,7 +6,10 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 
 type Call = 'work' | 'lead' | 'watch' | 'cache';
 
-/** A program that calls `work`, `lead`, `watch` and `cache` once, and never again. It needs the permission `use NAME/*`. */
+/**
+ * A program that calls `work`, `lead`, `watch` and `cache` once, and never again. It needs the permission
+ * `use NAME/*`.
+ */
 export class LongRunningCalls {
   /** The fencing token of each leadership so far. */
   readonly tokens: number[] = [];

@@ -1,9 +1,10 @@
 import type { Edit } from '../../support/mutation/edits.mjs';
 
 /**
- * An invented next version with another feature level. From that level on it writes entries in a new format and sends a
- * new message. Older nodes end with an error when they apply such an entry, and close a connection that brings such a
- * message. Its client protocol is a new one, with a message in each direction that older clients and nodes reject.
+ * An invented next version with another feature level. From that level on it writes entries in a new format
+ * and sends a new message. Older nodes end with an error when they apply such an entry, and close a
+ * connection that brings such a message. Its client protocol is a new one, with a message in each direction
+ * that older clients and nodes reject.
  */
 export const NEXT_VERSION: readonly Edit[] = [
   {

@@ -99,7 +99,10 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
   });
 });
 
-/** If one of these fails, two builds would have the same level and misread each other. See README.md in this directory. */
+/**
+ * If one of these fails, two builds would have the same level and misread each other. See README.md in this
+ * directory.
+ */
 describe.each(VERSIONS.filter((version) => version === LEVEL))(
   'without a new feature level after %s',
   (version) => {

@@ -116,7 +116,9 @@ test.each(earlierVersions())(
   },
 );
 
-/** Does what an operator does for each node: stop it, start the other version, and wait until all nodes agree. */
+/**
+ * Does what an operator does for each node: stop it, start the other version, and wait until all nodes agree.
+ */
 async function replace(cluster: Cluster, node: LocalNode, main?: string): Promise<void> {
   await node.stop();
   node.use(main);

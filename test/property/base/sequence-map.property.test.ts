@@ -9,8 +9,8 @@ interface Item {
 }
 
 /**
- * Mostly the next number or a recent one, like the ids of requests; sometimes an arbitrary number, which a client may
- * choose.
+ * Mostly the next number or a recent one, like the ids of requests; sometimes an arbitrary number, which a
+ * client may choose.
  */
 const step = fc.record({
   does: fc.oneof(

@@ -31,8 +31,8 @@ interface Known {
   readonly deadline: number;
   settlement: RequestResult | null;
   /**
-   * When a node last reported that the request had no effect. Requests that were already sent at that time may overtake
-   * it.
+   * When a node last reported that the request had no effect. Requests that were already sent at that time
+   * may overtake it.
    */
   rejectedAt: number;
   /** Whether the write waits for room in the session and lets others pass. */

@@ -208,7 +208,9 @@ export class Run {
     this.#respondAtOnce();
   }
 
-  /** The responses to what the engine sends by itself: pings, and the read of the revision after an outage. */
+  /**
+   * The responses to what the engine sends by itself: pings, and the read of the revision after an outage.
+   */
   readonly #responses: (readonly [ModelNode, ServerMessage])[] = [];
 
   #respondAtOnce(): void {

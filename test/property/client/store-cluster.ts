@@ -49,8 +49,8 @@ export interface StoreNode {
 }
 
 /**
- * Three nodes with one log and a real state machine. Writes are applied in the order in which the leader received
- * them.
+ * Three nodes with one log and a real state machine. Writes are applied in the order in which the leader
+ * received them.
  */
 export class StoreCluster {
   readonly nodes: readonly StoreNode[];
@@ -89,8 +89,8 @@ export class StoreCluster {
   }
 
   /**
-   * Elects this node, or none for null. Some of the last leader's writes are in the log, and the result of the
-   * others is unknown.
+   * Elects this node, or none for null. Some of the last leader's writes are in the log, and the result of
+   * the others is unknown.
    */
   elect(index: number | null): void {
     this.#commit(this.#random.between(0, this.#proposals.length));

@@ -13,7 +13,10 @@ interface Served {
 
 type Watched = Extract<ClientMessage, { type: 'watch' | 'credit' | 'cancel' }>;
 
-/** A node that serves watches as described in docs/reference/protocol.md, from the part of the history that it has. */
+/**
+ * A node that serves watches as described in docs/reference/protocol.md, from the part of the history that it
+ * has.
+ */
 export class WatchingNode {
   /** The last revision that this node has applied. */
   applied = 0;

@@ -25,8 +25,8 @@ import { ClientObservedState } from '../../../src/sim/workload/requests/client-o
 import { createWriteSource } from '../../../src/sim/workload/requests/writes.ts';
 
 /**
- * Few different bytes, so that keys often collide. They include the smallest and the largest byte, and incomplete
- * UTF-8.
+ * Few different bytes, so that keys often collide. They include the smallest and the largest byte, and
+ * incomplete UTF-8.
  */
 const keyByte = fc.constantFrom(0x00, 0x61, 0x62, 0x80, 0xc3, 0xff);
 
@@ -67,8 +67,8 @@ const anyConditions = fc.oneof(
 );
 
 /**
- * Leases with given ids. Tests that divide operations into entries in several ways cannot use generated ids, which
- * depend on the entry.
+ * Leases with given ids. Tests that divide operations into entries in several ways cannot use generated ids,
+ * which depend on the entry.
  */
 export const LEASES = [1n, 2n, -3n] as const;
 const someLeases = fc.array(fc.constantFrom(...LEASES), { maxLength: 4 });
@@ -120,7 +120,9 @@ const anyFreeWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
 
 const USES = ['registers', 'counters', 'set', 'txn'] as const;
 
-/** A write from the simulator's table of operations, so that a new operation is tested without a change here. */
+/**
+ * A write from the simulator's table of operations, so that a new operation is tested without a change here.
+ */
 const anyWriteOfTable: fc.Arbitrary<WriteOperation> = fc
   .tuple(fc.constantFrom(...USES.flatMap(writeGeneratorsFor)), fc.nat(), anyKey, anyValue)
   .map(([{ draw }, seed, key, value]) => {

@@ -49,7 +49,10 @@ function historical(
   return result;
 }
 
-/** Reads all pages at one revision, as a client does. Each page begins after the last key of the one before it. */
+/**
+ * Reads all pages at one revision, as a client does. Each page begins after the last key of the one before
+ * it.
+ */
 function allPages(machine: StateMachine, revision: number, whole: ScanQuery, limits: PageLimits): KvRecord[] {
   const found: KvRecord[] = [];
   let { range } = whole;

@@ -97,7 +97,10 @@ export class RecordedLog {
     this.#entries.push({ clusterTimeMs, requests, responses, digest: this.machine.digest() });
   }
 
-  /** Applies all entries that the machine lacks, up to and including `through`. Returns the responses and digests. */
+  /**
+   * Applies all entries that the machine lacks, up to and including `through`. Returns the responses and
+   * digests.
+   */
   replay(machine: StateMachine, through = this.#entries.length): EntryResult[] {
     return this.#entries.slice(machine.appliedIndex, through).map(({ clusterTimeMs, requests }) => {
       const responses = machine.apply(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);

@@ -27,7 +27,10 @@ function bytesOf(sessions: readonly ModelSession[]): number {
   return responses.reduce((sum, { response }) => sum + CHARGE_BYTES + responseBytes(response), 0);
 }
 
-/** Beside its oldest request, a session takes one only if a small response would leave free what its principal has. */
+/**
+ * Beside its oldest request, a session takes one only if a small response would leave free what its principal
+ * has.
+ */
 function hasRoom({ session, sequence, purpose }: ResponseToStore, state: ModelState): boolean {
   const { maxSessions, maxUnacknowledged, maxSessionBytes, maxAllBytes } = LIMITS;
   if (sequence > session.acknowledgedThrough + maxUnacknowledged) return false;
@@ -74,8 +77,8 @@ test('sessions give the same responses and digest as the reference model', () =>
 });
 
 /**
- * Compares a client's requests, sent once and in order, with the same requests repeated, delayed and reordered by a
- * network.
+ * Compares a client's requests, sent once and in order, with the same requests repeated, delayed and
+ * reordered by a network.
  */
 // Guarantees: SAFETY-3, SESSION-1
 test('requests that arrive repeatedly, late and out of order have the same effect as each of them once', () => {

@@ -176,8 +176,8 @@ test('the same requests give the same responses and the same digest, however the
 });
 
 /**
- * `cuts` are the positions at which an entry ends; equal ones create empty entries. The time of a request is its
- * position, and that of an entry is the position of its last request.
+ * `cuts` are the positions at which an entry ends; equal ones create empty entries. The time of a request is
+ * its position, and that of an entry is the position of its last request.
  */
 function replay(operations: readonly Operation[], cuts: readonly number[]): readonly unknown[] {
   const machine = createStateMachine();

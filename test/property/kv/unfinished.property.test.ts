@@ -12,7 +12,9 @@ import { runs } from '../../support/runs.ts';
 import { numbersOf, responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
-/** One of these queries comes first after an interruption, and it must not see a partially applied operation. */
+/**
+ * One of these queries comes first after an interruption, and it must not see a partially applied operation.
+ */
 const looks: readonly ((machine: StateMachine) => unknown)[] = [
   (machine) => machine.digest(),
   (machine) => [...responsesOf(machine)].map(plainBytes),

@@ -101,8 +101,8 @@ class Planted implements World {
 }
 
 /**
- * Returns a cluster with a leader in which some nodes lack the last entries, or in which an old leader has entries
- * that conflict with the new one's.
+ * Returns a cluster with a leader in which some nodes lack the last entries, or in which an old leader has
+ * entries that conflict with the new one's.
  */
 function divergedCluster(seed: number, size: number): Planted {
   const world = new Planted(seed, size);

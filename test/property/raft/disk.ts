@@ -68,8 +68,8 @@ export class Disk {
   }
 
   /**
-   * Returns what a node finds when it starts. If the log does not contain the end of the newest snapshot, it begins
-   * again after that.
+   * Returns what a node finds when it starts. If the log does not contain the end of the newest snapshot, it
+   * begins again after that.
    */
   recover(): DurableState {
     const { last, membership } = this.snapshot;

@@ -30,7 +30,8 @@ export class Invariants {
   }
 
   /**
-   * Election Safety: one leader per term. A restarted node counts as another one and may not lead the same term again.
+   * Election Safety: one leader per term. A restarted node counts as another one and may not lead the same
+   * term again.
    */
   leads(term: number, node: string, incarnation: number): void {
     const name = `${node} #${incarnation}`;
@@ -88,7 +89,9 @@ export class Invariants {
     this.#offers.set(`${from}>${to}`, message);
   }
 
-  /** State Machine Safety, and each committed entry is on the disks of a majority when it is first applied. */
+  /**
+   * State Machine Safety, and each committed entry is on the disks of a majority when it is first applied.
+   */
   applies(entry: Entry): void {
     const known = this.#committed[entry.index - 1];
     if (known !== undefined) {

@@ -261,7 +261,9 @@ export class SimulatedNode {
     });
   }
 
-  /** Reads the disk when the response is created. By then the entries can be missing or be of another branch. */
+  /**
+   * Reads the disk when the response is created. By then the entries can be missing or be of another branch.
+   */
   #fetch({ fetch, from, to, maxBytes }: LogFetch): void {
     this.#later(this.#world.diskDelayMs(this.id), () => {
       const entries = this.disk.read(from, to);

@@ -17,8 +17,8 @@ import { SimulatedNode, type World } from './simulated-node.ts';
 const FAULTS_MS = 5_000;
 const HEALING_MS = 5_000;
 /**
- * With membership changes, one node alone may be able to lead. After slow syncs it waits up to 5 election timeouts
- * (disk-latency.ts).
+ * With membership changes, one node alone may be able to lead. After slow syncs it waits up to 5 election
+ * timeouts (disk-latency.ts).
  */
 const ALONE_MS = 5_000;
 /** So few that even the smallest window can send all of them to a node that has missed everything. */
@@ -305,8 +305,8 @@ class Simulation implements World {
   }
 
   /**
-   * Checks that all members follow one leader, have applied the same log and have nothing pending, and that memory
-   * is bounded.
+   * Checks that all members follow one leader, have applied the same log and have nothing pending, and that
+   * memory is bounded.
    */
   #checkLiveness(): void {
     const leader = [...this.#nodes.values()].find((node) => node.leading);

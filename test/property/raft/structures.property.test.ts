@@ -78,8 +78,8 @@ function runsOf(list: readonly number[], base: number): { from: number; term: nu
 }
 
 /**
- * Compares the queue with a disk that performs writes in order. The queue may report fewer entries as durable than
- * there are, but never more: each reported entry must equal the log's current entry at that index.
+ * Compares the queue with a disk that performs writes in order. The queue may report fewer entries as durable
+ * than there are, but never more: each reported entry must equal the log's current entry at that index.
  */
 test('the write queue reports an entry as durable only if the disk contains its current version', () => {
   const action = fc.oneof(

@@ -1,7 +1,7 @@
 /**
- * Two nodes differ only in data that the rules hide from a principal. The principal sends both the same messages, and
- * must get the same responses and events. Unlike in authorization.property.test.ts, the real loop decides what is
- * allowed, and the test knows the meaning of each rule without the code that it tests.
+ * Two nodes differ only in data that the rules hide from a principal. The principal sends both the same
+ * messages, and must get the same responses and events. Unlike in authorization.property.test.ts, the real
+ * loop decides what is allowed, and the test knows the meaning of each rule without the code that it tests.
  */
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
@@ -177,8 +177,8 @@ const ALL = {
 } as const;
 
 /**
- * Writes a key on each node, and returns the messages of each. A principal may learn whether a key that it can write
- * exists.
+ * Writes a key on each node, and returns the messages of each. A principal may learn whether a key that it
+ * can write exists.
  */
 function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, Bytes]): readonly unknown[] {
   const isAmong = (pattern: RegExp): boolean => keys.some((key) => pattern.test(keyToLatin1(key)));

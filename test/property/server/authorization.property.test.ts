@@ -1,7 +1,7 @@
 /**
- * Two stores differ only in data that the rules hide from a principal. All requests that the rules allow must return
- * the same from both, and keys that the principal may not write must not change (noninterference: Goguen and Meseguer
- * 1982).
+ * Two stores differ only in data that the rules hide from a principal. All requests that the rules allow must
+ * return the same from both, and keys that the principal may not write must not change (noninterference:
+ * Goguen and Meseguer 1982).
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -94,7 +94,10 @@ function may(rules: AccessState, permission: 'read' | 'write', key: Bytes): bool
   return isAllowed(rules, [{ permission, keys: toLatin1Range({ start: key, end: null }) }]);
 }
 
-/** If the principal may write a key but not read it, it learns whether the key exists. So only the values differ. */
+/**
+ * If the principal may write a key but not read it, it learns whether the key exists. So only the values
+ * differ.
+ */
 function putHidden(rules: AccessState, [one, other]: readonly Store[], [a, b]: readonly [Put, Put]): void {
   if (may(rules, 'read', a.key) || may(rules, 'read', b.key)) return;
   const isKeyHidden = !may(rules, 'write', a.key) && !may(rules, 'write', b.key);

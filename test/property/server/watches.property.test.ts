@@ -17,8 +17,8 @@ import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { Reference } from '../kv/reference.ts';
 
 /**
- * Either the smallest possible amount per turn, so that a few changes already are a large revision, or the amount
- * that a node uses.
+ * Either the smallest possible amount per turn, so that a few changes already are a large revision, or the
+ * amount that a node uses.
  */
 const paces = [
   {

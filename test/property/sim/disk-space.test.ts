@@ -21,8 +21,8 @@ const SHORT_FOR_MS = 10_000;
 const BACK_MS = 10_000;
 
 /**
- * Returns true for a successful write that added data. An increment may have changed an existing counter, so it
- * does not count.
+ * Returns true for a successful write that added data. An increment may have changed an existing counter, so
+ * it does not count.
  */
 function grew(asked: ClientOperation): boolean {
   if (asked.type !== 'write' || asked.outcome.type !== 'ok') return false;

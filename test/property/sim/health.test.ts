@@ -1,5 +1,6 @@
 /**
- * Long faults for the invariants of swarm/checks/health-audit.ts. Drawn plans seldom stop a cluster for five seconds.
+ * Long faults for the invariants of swarm/checks/health-audit.ts. Drawn plans seldom stop a cluster for five
+ * seconds.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

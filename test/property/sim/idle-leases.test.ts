@@ -1,6 +1,6 @@
 /**
- * Complete nodes that write nothing but a few grants, while one leader after the other fails. Cluster time then passes
- * from leader to leader only in heartbeats and votes.
+ * Complete nodes that write nothing but a few grants, while one leader after the other fails. Cluster time
+ * then passes from leader to leader only in heartbeats and votes.
  */
 import { expect, test } from 'vitest';
 

@@ -12,8 +12,8 @@ import { type Observer, simulate } from '../raft/simulation.ts';
 const SEEDS = Number(process.env['INVARIANT_SEEDS'] ?? runs(30));
 const FIRST_SEED = Number(process.env['INVARIANT_FIRST_SEED'] ?? 1);
 /**
- * Some seeds send one entry per message and reorder messages. Then most messages of a window of 64 are rejected and
- * sent again.
+ * Some seeds send one entry per message and reorder messages. Then most messages of a window of 64 are
+ * rejected and sent again.
  */
 const BUDGET = { heartbeatMs: 50, minElectionTimeoutMs: 300, messagesPerEntry: 60, windowMs: 20_000 };
 

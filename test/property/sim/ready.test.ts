@@ -1,5 +1,6 @@
 /**
- * When a node that has lost its data is ready again, any other node may be stopped and emptied at that moment.
+ * When a node that has lost its data is ready again, any other node may be stopped and emptied at that
+ * moment.
  * @module-tag long
  */
 import { expect, test } from 'vitest';
@@ -29,7 +30,9 @@ async function until(cluster: LinkedCluster, what: string, done: () => boolean):
   }
 }
 
-/** Empties every node once, each at the moment when the one before is ready. `prefers` says which goes next. */
+/**
+ * Empties every node once, each at the moment when the one before is ready. `prefers` says which goes next.
+ */
 async function roll(seed: number, size: number, prefers: string): Promise<void> {
   const cluster = new LinkedCluster(seed, size);
   cluster.setRoundTrip(ROUND_TRIP_MS);

@@ -1,6 +1,6 @@
 /**
- * A replica has a state that differs from what the log produces. Other nodes detect it by the digests, clients are not
- * affected, and the replica repairs itself.
+ * A replica has a state that differs from what the log produces. Other nodes detect it by the digests,
+ * clients are not affected, and the replica repairs itself.
  */
 import { describe, expect, test } from 'vitest';
 

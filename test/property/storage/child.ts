@@ -8,8 +8,8 @@ import { onTestFinished } from 'vitest';
 const HERE = path.dirname(fileURLToPath(import.meta.url));
 
 /**
- * Bundles the program into one JavaScript file, because Node 20 does not run TypeScript. `level` is not included
- * because of its native part.
+ * Bundles the program into one JavaScript file, because Node 20 does not run TypeScript. `level` is not
+ * included because of its native part.
  */
 export async function buildChild(dir: string): Promise<string> {
   const outfile = path.join(dir, 'child.mjs');

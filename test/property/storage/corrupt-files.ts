@@ -10,8 +10,8 @@ export const LAST = 60;
 const POSITIONS = 16;
 
 /**
- * Creates a directory whose data is partly in a table file and partly in LevelDB's own log. It is closed, so the
- * watermark is at the end.
+ * Creates a directory whose data is partly in a table file and partly in LevelDB's own log. It is closed, so
+ * the watermark is at the end.
  */
 export async function closedDirectory(): Promise<string> {
   const dir = await temporaryDirectory();

@@ -91,7 +91,8 @@ class Life {
     if (batch) operation?.apply();
     if (file !== 'old') slot?.apply();
     const found = this.disk.clone();
-    // The pending operations write into this disk again when they end, so what they did early does not matter.
+    // The pending operations write into this disk again when they end, so what they did early does not
+    // matter.
     this.disk.records.clear();
     for (const { key, value } of before.records.values()) this.disk.put(key, value);
     this.#tear(file, before, found);

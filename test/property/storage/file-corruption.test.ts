@@ -37,8 +37,8 @@ describe('corruption of any file of a data directory', () => {
     });
   }
 
-  // LevelDB does not verify the tables here, and some corruption crashes the process, for example a flipped bit in the
-  // length of a key.
+  // LevelDB does not verify the tables here, and some corruption crashes the process, for example a flipped
+  // bit in the length of a key.
   it('a flipped byte anywhere in a table is detected before LevelDB reads it', async () => {
     const dir = await closedDirectory();
     const log = path.join(dir, 'log');

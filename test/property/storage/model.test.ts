@@ -112,7 +112,8 @@ class Life {
 describe('a log on LevelDB', () => {
   it('equals a simple model after any writes, truncations, snapshots, restarts and crashes', async () => {
     const steps = fc.array(fc.tuple(anyStep, anyPause), { minLength: 1, maxLength: 25 });
-    // Compaction runs in the background, so this example is long enough to read the log after several compactions.
+    // Compaction runs in the background, so this example is long enough to read the log after several
+    // compactions.
     const many = Array.from({ length: 12 }, (_, i): [Step, Pause] => [
       { cut: 0, sizes: [i, 300], newTerm: false },
       'snapshot made',

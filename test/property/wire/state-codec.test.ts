@@ -10,7 +10,9 @@ import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 import { stateChunks, stateStream } from '../../support/state-stream.ts';
 
-/** `cuts` contains the lengths of the chunks, and is repeated. An incomplete row at the end is not returned. */
+/**
+ * `cuts` contains the lengths of the chunks, and is repeated. An incomplete row at the end is not returned.
+ */
 function read(stream: Uint8Array, cuts: readonly number[]): { rows: readonly StateRow[]; isDone: boolean } {
   const reader = new StateRowReader();
   const rows: StateRow[] = [];

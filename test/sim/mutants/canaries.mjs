@@ -1,4 +1,7 @@
-/** Mutants that test/process/node/canaries.test.ts injects into real processes. The simulator tests similar ones. */
+/**
+ * Mutants that test/process/node/canaries.test.ts injects into real processes. The simulator tests similar
+ * ones.
+ */
 
 /** @type {import('./mutant.mjs').SourceMutation} */
 export const LOCAL_READS = {

@@ -1,4 +1,7 @@
-/** Mutants that give a cluster a second history, or let two histories mix. The mutants of a restore are in kv.mjs. */
+/**
+ * Mutants that give a cluster a second history, or let two histories mix. The mutants of a restore are in
+ * kv.mjs.
+ */
 
 /** @param {readonly string[]} kinds @param {number} [size] @returns {import('./mutant.mjs').Detector} */
 function simulated(kinds, size) {

@@ -1,6 +1,9 @@
 /** Mutants in the choice of voters and leaders by zone, and in replicas. */
 
-/** The simulator finds such mutants too, but needs about ten seeds. @type {import('./mutant.mjs').Detector} */
+/**
+ * The simulator finds such mutants too, but needs about ten seeds.
+ * @type {import('./mutant.mjs').Detector}
+ */
 const RULES = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
 /** @type {import('./mutant.mjs').Detector} */
 const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };

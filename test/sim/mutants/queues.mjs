@@ -3,7 +3,10 @@ function violates(invariant) {
   return { simulator: { load: 'light', kinds: ['queue'] }, invariant };
 }
 
-/** Mutants in queues: at least one for each invariant of src/sim/swarm/queue. @type {readonly import('./mutant.mjs').Mutant[]} */
+/**
+ * Mutants in queues: at least one for each invariant of src/sim/swarm/queue.
+ * @type {readonly import('./mutant.mjs').Mutant[]}
+ */
 export const QUEUES = [
   {
     name: 'queue-push-survives-rollback',

@@ -1,4 +1,7 @@
-/** Mutants of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow it. */
+/**
+ * Mutants of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow
+ * it.
+ */
 
 /** @type {import('./mutant.mjs').Detector} */
 const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };

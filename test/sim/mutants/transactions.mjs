@@ -10,7 +10,10 @@ function violates(invariant) {
   return { simulator: { load: 'light', kinds: ['range-transactions'] }, invariant };
 }
 
-/** Mutants in the range reads of `transact`: at least one for each invariant of src/sim/swarm/transact. @type {readonly import('./mutant.mjs').Mutant[]} */
+/**
+ * Mutants in the range reads of `transact`: at least one for each invariant of src/sim/swarm/transact.
+ * @type {readonly import('./mutant.mjs').Mutant[]}
+ */
 export const TRANSACTIONS = [
   {
     name: 'transact-range-ignores-inserts',
@@ -18,7 +21,8 @@ export const TRANSACTIONS = [
       'A transaction misses a new key in a range that it has read, so concurrent buyers exceed a limit.',
     file: RANGE_READS,
     find: BOTH_COMPARISONS,
-    // The mutant checks only the keys that existed at the snapshot, so it still detects their updates and deletes.
+    // The mutant checks only the keys that existed at the snapshot, so it still detects their updates and
+    // deletes.
     replace:
       "return [{ target, operator: '>', operand: { type: 'count', number: storedCount - 1 } }, ...(this.seen ?? [])];",
     also: [

@@ -131,8 +131,8 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
 };
 
 /**
- * Removes the combinations that no client may send. These rules are written here by hand, and not taken from the
- * decoder, so that the tests notice if it rejects a valid operation.
+ * Removes the combinations that no client may send. These rules are written here by hand, and not taken from
+ * the decoder, so that the tests notice if it rejects a valid operation.
  */
 function withValidOptions(drawn: Operation): Operation {
   if (drawn.type === 'delete' && drawn.target.end !== null) return { ...drawn, conditions: [] };

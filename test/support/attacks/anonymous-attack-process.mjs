@@ -1,7 +1,8 @@
 /**
- * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.mjs PLAN`. The plan is JSON
- * (attack.mjs). The node rejects most of what they send, so an attack that fails begins again until its time is over.
- * Each runs in a thread of its own, because one that waits for a response cannot be stopped otherwise.
+ * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.mjs PLAN`. The plan
+ * is JSON (attack.mjs). The node rejects most of what they send, so an attack that fails begins again until
+ * its time is over. Each runs in a thread of its own, because one that waits for a response cannot be stopped
+ * otherwise.
  */
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -13,7 +14,10 @@ import { relayTo } from './tls-relay.mjs';
 
 const AGAIN_MS = 10;
 
-/** @type {{ names: string[], size: 'full' | 'small', eachMs: number, nodes: Target[], leader: string, localAddress: string }} */
+/**
+ * @type {{ names: string[], size: 'full' | 'small', eachMs: number, nodes: Target[], leader: string,
+ *   localAddress: string }}
+ */
 const plan = JSON.parse(process.argv[2] ?? '');
 if (parentPort === null) await runAll();
 else await repeat(workerData, parentPort);
@@ -36,7 +40,10 @@ async function runAll() {
   process.exit(0);
 }
 
-/** @param {{ name: string, nodes: Target[] }} task @param {import('node:worker_threads').MessagePort} parent */
+/**
+ * @param {{ name: string, nodes: Target[] }} task
+ * @param {import('node:worker_threads').MessagePort} parent
+ */
 async function repeat({ name, nodes }, parent) {
   /** @type {{ attack: import('./attack.mjs').Attack }} */
   const { attack } = await import(new URL(`kinds/${name}.mjs`, import.meta.url).href);

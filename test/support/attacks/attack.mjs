@@ -1,6 +1,8 @@
 /**
- * Runs an attack of test/support/attacks/kinds/ against three real nodes with honest clients, and measures its effect on both.
- * @typedef {{ readonly id: string, readonly client: string, readonly peer: string }} Target a node's addresses, as `host:port`
+ * Runs an attack of test/support/attacks/kinds/ against three real nodes with honest clients, and measures
+ * its effect on both.
+ * @typedef {{ readonly id: string, readonly client: string, readonly peer: string }} Target a node's
+ *   addresses, as `host:port`
  *
  * @typedef {object} AttackContext
  * @property {{ readonly nodes: readonly Target[], readonly endpoints: string }} cluster
@@ -11,12 +13,14 @@
  *
  * @typedef {object} Attack
  * @property {string} title
- * @property {Readonly<Record<string, unknown>>} full the size that ended a node or blocked other clients before the fix
- * @property {Readonly<Record<string, unknown>>} [small] a size that did the same to nodes with a small heap; absent where it takes a minute
+ * @property {Readonly<Record<string, unknown>>} full the size that ended a node or blocked other clients
+ *   before the fix
+ * @property {Readonly<Record<string, unknown>>} [small] a size that did the same to nodes with a small heap;
+ *   absent where it takes a minute
  * @property {readonly string[]} [nodeArgs] more arguments of `quorate start`, for the small size
  * @property {number} [heapMiB] of each node, for the small size; HEAP_MIB unless given
- * @property {boolean} [fillsStore] all writes are rejected for a while, and a leader without space transfers its leadership,
- *   so throughput and leader changes are not checked
+ * @property {boolean} [fillsStore] all writes are rejected for a while, and a leader without space transfers
+ *   its leadership, so throughput and leader changes are not checked
  * @property {boolean} [isHonest] some of its clients are honest, so the attack does not run at low priority
  * @property {(context: AttackContext) => Promise<void>} run resolves when the attack has done all it can
  *
@@ -51,8 +55,9 @@ const ATTACKER_ADDRESS = '127.0.0.2';
 const HEAP_MIB = 192;
 const HONEST_CLIENTS = 4;
 /**
- * The time before the throughput of honest clients is measured. V8 needs some 15 s to compile the nodes' code. Small
- * attacks do not wait for that, so their share is relative to a slower node, and too high by a factor of up to three.
+ * The time before the throughput of honest clients is measured. V8 needs some 15 s to compile the nodes'
+ * code. Small attacks do not wait for that, so their share is relative to a slower node, and too high by a
+ * factor of up to three.
  */
 const WARM_UP_MS = { full: 15_000, small: 1_000 };
 const BEFORE_MS = 2_000;
@@ -124,8 +129,10 @@ export async function runAnonymously(names, size) {
 }
 
 /**
- * @param {Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>} attack @param {{ size: 'full' | 'small', tls: boolean }} setup
- * @param {(cluster: AttackContext['cluster'], leader: Target) => readonly string[]} attacker returns the arguments of its process
+ * @param {Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>} attack
+ * @param {{ size: 'full' | 'small', tls: boolean }} setup
+ * @param {(cluster: AttackContext['cluster'], leader: Target) => readonly string[]} attacker returns the
+ *   arguments of its process
  * @returns {Promise<Outcome>}
  */
 async function measure(attack, { size, tls }, attacker) {

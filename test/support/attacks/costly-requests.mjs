@@ -1,6 +1,6 @@
 /**
- * Generates valid requests near the limits of length, size and number (docs/reference/limits.md). Uses few keys, so that requests
- * affect each other's data.
+ * Generates valid requests near the limits of length, size and number (docs/reference/limits.md). Uses few
+ * keys, so that requests affect each other's data.
  */
 const dist = new URL('../../../dist/wire/', import.meta.url);
 /** @type {typeof import('../../../src/wire/operations/operation-codec.ts')} */

@@ -1,7 +1,8 @@
 /**
- * Loaded into a node with `NODE_OPTIONS=--import …/loop-probe.mjs`. Writes the long turns of the node's event loop to a
- * file in the directory `QUORATE_LOOP_PROBE`: a line for each, with the time at its end (milliseconds since 1970) and its
- * milliseconds of processor time. Elapsed time would also depend on other processes.
+ * Loaded into a node with `NODE_OPTIONS=--import …/loop-probe.mjs`. Writes the long turns of the node's event
+ * loop to a file in the directory `QUORATE_LOOP_PROBE`: a line for each, with the time at its end
+ * (milliseconds since 1970) and its milliseconds of processor time. Elapsed time would also depend on other
+ * processes.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
 import path from 'node:path';

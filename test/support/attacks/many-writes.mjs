@@ -31,8 +31,10 @@ export function frameOf(operations, firstId = 1, session = 0n) {
 }
 
 /**
- * Sends each operation once. Then keeps the connections open for this time, so that the node can process all of them.
- * @param {{ readonly leader: { readonly client: string }, readonly localAddress: string, readonly signal: AbortSignal }} target
+ * Sends each operation once. Then keeps the connections open for this time, so that the node can process all
+ * of them.
+ * @param {{ readonly leader: { readonly client: string }, readonly localAddress: string, readonly signal:
+ *   AbortSignal }} target
  * @param {readonly Operation[]} operations @param {number} lingerMs
  */
 export async function writeAll({ leader, localAddress, signal }, operations, lingerMs) {

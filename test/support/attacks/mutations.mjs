@@ -1,6 +1,6 @@
 /**
- * Changes frames and HTTP requests at a few places. It changes a field, a list or a header instead of random bytes, so
- * that most messages pass the first checks and reach the code behind them.
+ * Changes frames and HTTP requests at a few places. It changes a field, a list or a header instead of random
+ * bytes, so that most messages pass the first checks and reach the code behind them.
  */
 import { pack, unpack } from 'msgpackr';
 
@@ -40,7 +40,10 @@ export function mutatedFrame(random, frame) {
 }
 
 /**
- * Descends to a random part of the value, and changes it. @param {Random} random @param {unknown} value @returns
+ * Descends to a random part of the value, and changes it.
+ * @param {Random} random
+ * @param {unknown} value
+ * @returns
  * {unknown}
  */
 function mutated(random, value) {
@@ -78,7 +81,12 @@ const JSON_VALUES = [
   {},
 ];
 
-/** Descends to a random field, and replaces or repeats it. @param {Random} random @param {unknown} value @returns {unknown} */
+/**
+ * Descends to a random field, and replaces or repeats it.
+ * @param {Random} random
+ * @param {unknown} value
+ * @returns {unknown}
+ */
 export function mutatedJson(random, value) {
   const fields = typeof value === 'object' && value !== null ? Object.entries(value) : [];
   if (fields.length === 0 || random.below(10) === 0) return random.of(JSON_VALUES);

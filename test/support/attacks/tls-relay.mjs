@@ -4,7 +4,8 @@ import { connect, createServer } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
 /**
- * Returns a local `host:port` whose connections are passed on to `address`. The relay runs until the process ends.
+ * Returns a local `host:port` whose connections are passed on to `address`. The relay runs until the process
+ * ends.
  * @param {string} address @param {string} localAddress what the relay connects from
  */
 export async function relayTo(address, localAddress) {

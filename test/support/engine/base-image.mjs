@@ -4,7 +4,9 @@ import { EngineMissing } from './missing.mjs';
 /** @typedef {Readonly<Record<string, string>>} Env */
 
 const BUILT = new URL('../../../dist/testing/containers/', import.meta.url).href;
-/** A process of its own, because testcontainers takes the engine's address from the variables of its process. */
+/**
+ * A process of its own, because testcontainers takes the engine's address from the variables of its process.
+ */
 const PROGRAM = `
 import { Engine } from ${JSON.stringify(`${BUILT}engine.js`)};
 import { ensureBaseImage } from ${JSON.stringify(`${BUILT}images.js`)};
@@ -16,7 +18,11 @@ const result = await ensureBaseImage(engine).then(
 await engine.close();
 console.log(JSON.stringify(result));`;
 
-/** Returns the name of the base image of `quorate/testing`, which has Node.js. @param {Env} env @returns {Promise<string>} */
+/**
+ * Returns the name of the base image of `quorate/testing`, which has Node.js.
+ * @param {Env} env
+ * @returns {Promise<string>}
+ */
 export async function ensureBaseImage(env) {
   const { image, missing } = JSON.parse(
     await run(process.execPath, ['--input-type=module', '--eval', PROGRAM], { env, showsStderr: true }),

@@ -22,8 +22,12 @@ export class CommandFailed extends Error {
 }
 
 /**
- * Runs a program without a shell and returns its standard output. Rejects with its standard error if it fails.
- * @param {string} program @param {readonly string[]} args @param {CommandOptions} [options] @returns {Promise<string>}
+ * Runs a program without a shell and returns its standard output. Rejects with its standard error if it
+ * fails.
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {CommandOptions} [options]
+ * @returns {Promise<string>}
  */
 export function run(program, args, { env = {}, cwd, input = '', timeoutMs, showsStderr = false } = {}) {
   const options = {
@@ -40,8 +44,8 @@ export function run(program, args, { env = {}, cwd, input = '', timeoutMs, shows
       reject(new CommandFailed(line, code, code === null ? `${error.message}\n${stderr}` : stderr));
     });
     if (showsStderr) child.stderr?.pipe(process.stderr);
-    // A program that does not read its input can end before the input is written. Its exit code tells whether it
-    // failed.
+    // A program that does not read its input can end before the input is written. Its exit code tells whether
+    // it failed.
     child.stdin?.on('error', () => {}).end(input);
   });
 }

@@ -28,7 +28,8 @@ const LINES_KEPT = 40;
 const RESPONSE_TIMEOUT_MS = 20_000;
 
 /**
- * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws `EngineMissing`.
+ * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws
+ * `EngineMissing`.
  * @param {(line: string) => void} print @returns {Promise<Engine | null>}
  */
 export async function findEngine(print) {
@@ -67,7 +68,8 @@ async function askEngine() {
 }
 
 /**
- * This run holds the lock, so a running daemon in our directory was left by a run that crashed. @param {(line: string) =>
+ * This run holds the lock, so a running daemon in our directory was left by a run that crashed.
+ * @param {(line: string) =>
  * void} print
  */
 async function endLeftover(print) {
@@ -127,14 +129,15 @@ function daemonArgs() {
     '--pidfile',
     PID_FILE,
   ];
-  // Each cluster creates its own network. The addresses do not overlap with Docker's defaults, and ports are only open
-  // on this machine.
+  // Each cluster creates its own network. The addresses do not overlap with Docker's defaults, and ports are
+  // only open on this machine.
   const pool = 'base=10.213.0.0/16,size=24';
   return [...places, '--bridge', 'none', '--ip', '127.0.0.1', '--default-address-pool', pool];
 }
 
 /**
- * Rejects with dockerd's output if it ends. @param {import('node:child_process').ChildProcessByStdio<null, null,
+ * Rejects with dockerd's output if it ends.
+ * @param {import('node:child_process').ChildProcessByStdio<null, null,
  * import('node:stream').Readable>} child
  */
 function untilReady(child) {

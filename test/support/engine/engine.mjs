@@ -40,8 +40,8 @@ export async function withEngine(use, print = (line) => process.stdout.write(`en
 async function withImage(host, use, print) {
   const env = {
     DOCKER_HOST: host,
-    // Ports are open on this machine. Otherwise testcontainers looks for the default bridge, which our engine does not
-    // have.
+    // Ports are open on this machine. Otherwise testcontainers looks for the default bridge, which our engine
+    // does not have.
     TESTCONTAINERS_HOST_OVERRIDE: '127.0.0.1',
   };
   const found = await removeLeftovers(env);

@@ -11,8 +11,8 @@ const GREETING = 'quorate-engine\n';
 const GREETING_TIMEOUT_MS = 10_000;
 
 /**
- * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is a
- * listening port: every user can take it, and the system releases it when its holder ends.
+ * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is
+ * a listening port: every user can take it, and the system releases it when its holder ends.
  * @param {(line: string) => void} print @returns {Promise<() => void>} releases it
  */
 export async function holdLock(print) {

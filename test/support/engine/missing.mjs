@@ -1,4 +1,7 @@
-/** Thrown if the container tests cannot run on this machine. The message tells users what is missing and what to do. */
+/**
+ * Thrown if the container tests cannot run on this machine. The message tells users what is missing and what
+ * to do.
+ */
 export class EngineMissing extends Error {
   /** @param {string} message */
   constructor(message) {

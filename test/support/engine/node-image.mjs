@@ -55,7 +55,8 @@ async function build(name, base, files, env) {
 }
 
 /**
- * The directories of the packages that `npm ci --omit=dev` would install. The lock file tells which are needed.
+ * The directories of the packages that `npm ci --omit=dev` would install. The lock file tells which are
+ * needed.
  * @returns {readonly string[]}
  */
 function productionPackages() {

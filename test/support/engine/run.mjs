@@ -1,5 +1,6 @@
 /**
- * `node test/support/engine/run.mjs COMMAND ARG…` runs a command with an engine and a node's image, and exits with its code.
+ * `node test/support/engine/run.mjs COMMAND ARG…` runs a command with an engine and a node's image, and exits
+ * with its code.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -29,7 +30,8 @@ async function main() {
 
 /** @param {string} program @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
 function execute(program, env) {
-  // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans up.
+  // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans
+  // up.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
   return new Promise((resolve, reject) => {
     const PATH = `${BIN}${path.delimiter}${process.env['PATH'] ?? ''}`;

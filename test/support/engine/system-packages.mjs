@@ -7,7 +7,8 @@ import { attempt, CommandFailed, linesOf, run } from './command.mjs';
 
 /**
  * @typedef {object} Requirement
- * @property {string} program its name, or the absolute path of a file that shows that the packages are installed
+ * @property {string} program its name, or the absolute path of a file that shows that the packages are
+ *   installed
  * @property {readonly string[]} packages
  * @property {boolean} [optional] only some faults need it
  */
@@ -77,8 +78,8 @@ function mayInstall() {
 }
 
 /**
- * Installs missing programs and returns those that are still missing. If installing all packages together fails,
- * installs them one by one, so that one unavailable package does not prevent the others.
+ * Installs missing programs and returns those that are still missing. If installing all packages together
+ * fails, installs them one by one, so that one unavailable package does not prevent the others.
  * @param {readonly Requirement[]} requirements @param {(line: string) => void} print
  * @returns {Promise<readonly Requirement[]>}
  */
@@ -99,7 +100,10 @@ export function missingOf(requirements) {
   return requirements.filter(({ program }) => findProgram(program) === null);
 }
 
-/** Returns a sentence that names the missing programs and says how to get them. @param {readonly Requirement[]} missing */
+/**
+ * Returns a sentence that names the missing programs and says how to get them.
+ * @param {readonly Requirement[]} missing
+ */
 export function howToInstall(missing) {
   const programs = missing.map(({ program }) => program).join(', ');
   const command = `apt-get install ${packagesOf(missing).join(' ')}`;

@@ -1,4 +1,6 @@
-/** A watch of etcd's API that continues at another node after its connection is lost, as etcd's clients do. */
+/**
+ * A watch of etcd's API that continues at another node after its connection is lost, as etcd's clients do.
+ */
 import type { WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import { EtcdConnection } from './connection.ts';
 import { WATCH } from './methods.ts';

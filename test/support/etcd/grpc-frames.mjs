@@ -1,4 +1,7 @@
-/** Calls of gRPC as the bytes of HTTP/2 (RFC 9113), which an attack sends much faster than a client library could. */
+/**
+ * Calls of gRPC as the bytes of HTTP/2 (RFC 9113), which an attack sends much faster than a client library
+ * could.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
@@ -36,9 +39,10 @@ export function withPrefix(message) {
 }
 
 /**
- * Sends `count` equal calls in one piece, and again whenever all of them are answered, until `isOver` returns true or the
- * node closes the connection.
- * @param {{ address: string, localAddress: string, path: string, message: Uint8Array, count: number, isOver: () => boolean }} calls
+ * Sends `count` equal calls in one piece, and again whenever all of them are answered, until `isOver` returns
+ * true or the node closes the connection.
+ * @param {{ address: string, localAddress: string, path: string, message: Uint8Array, count: number, isOver:
+ *   () => boolean }} calls
  */
 export async function repeatCalls({ address, localAddress, path, message, count, isOver }) {
   const [host = '', port] = address.split(':');
@@ -74,9 +78,10 @@ export async function repeatCalls({ address, localAddress, path, message, count,
 }
 
 /**
- * Opens a connection with `count` calls that never end, and reads whatever the node sends. Each call sends `body`, if
- * given. Resolves when everything is sent or the node has closed the connection.
- * @param {{ address: string, localAddress: string, method: string, path: string, count: number, body?: Buffer }} calls
+ * Opens a connection with `count` calls that never end, and reads whatever the node sends. Each call sends
+ * `body`, if given. Resolves when everything is sent or the node has closed the connection.
+ * @param {{ address: string, localAddress: string, method: string, path: string, count: number, body?: Buffer
+ *   }} calls
  */
 export async function beginCalls({ address, localAddress, method, path, count, body = Buffer.alloc(0) }) {
   const [host = '', port] = address.split(':');

@@ -1,6 +1,6 @@
 /**
- * A client of etcd's API that repeats nothing, and records what it did for the checkers of linearizability. etcd's
- * requests are recorded as the operations of Quorate that they stand for.
+ * A client of etcd's API that repeats nothing, and records what it did for the checkers of linearizability.
+ * etcd's requests are recorded as the operations of Quorate that they stand for.
  */
 
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';

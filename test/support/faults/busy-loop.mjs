@@ -1,5 +1,5 @@
-// Loaded into the node (NODE_OPTIONS --import). On SIGUSR2, keeps the event loop busy for the time that the file
-// contains.
+// Loaded into the node (NODE_OPTIONS --import). On SIGUSR2, keeps the event loop busy for the time that the
+// file contains.
 import { readFileSync } from 'node:fs';
 
 process.on('SIGUSR2', () => {

@@ -1,5 +1,6 @@
-// Loaded into the node (NODE_OPTIONS --import). Sends its connections to peers through its own proxies, so that all
-// nodes can know each other by the same addresses. TEST_PEER_PROXIES maps each peer's HOST:PORT to that of the proxy.
+// Loaded into the node (NODE_OPTIONS --import). Sends its connections to peers through its own proxies, so
+// that all nodes can know each other by the same addresses. TEST_PEER_PROXIES maps each peer's HOST:PORT to
+// that of the proxy.
 import net from 'node:net';
 
 /** @type {Record<string, string>} */

@@ -1,6 +1,7 @@
 /**
- * The interface for all faults. `Cluster` in test/support/harness implements it, with processes behind proxies or with
- * containers with packet filters. Scenarios use only this file, and run wherever `capabilities` contains their faults.
+ * The interface for all faults. `Cluster` in test/support/harness implements it, with processes behind
+ * proxies or with containers with packet filters. Scenarios use only this file, and run wherever
+ * `capabilities` contains their faults.
  *
  * Faults of links affect only messages between nodes, not clients. For two nodes a and b:
  *
@@ -9,8 +10,9 @@
  *   partition([a], [b])     no          no
  *   lose(link(a, b), 30)    70 %        70 %       of packets, or their equivalent
  *
- * A fault lasts until `heal()`. A new fault of a link replaces the one before it, and faults of different links are
- * combined. Faults of links never close a connection, as a broken switch does not either. Only `cut` does.
+ * A fault lasts until `heal()`. A new fault of a link replaces the one before it, and faults of different
+ * links are combined. Faults of links never close a connection, as a broken switch does not either. Only
+ * `cut` does.
  */
 import type { Database, Status } from '../cluster.ts';
 
@@ -28,8 +30,8 @@ export interface FaultableCluster extends AsyncDisposable {
   /** Disconnects the node from all other nodes. Clients still reach it. */
   isolate(node: FaultNode): Promise<void>;
   /**
-   * Only nodes that share a group are connected, and a node without a group is isolated. Groups may overlap: a star
-   * around a is `partition([a, b], [a, c], [a, d])`.
+   * Only nodes that share a group are connected, and a node without a group is isolated. Groups may overlap:
+   * a star around a is `partition([a, b], [a, c], [a, d])`.
    */
   partition(...groups: readonly (readonly FaultNode[])[]): Promise<void>;
   /** `to` receives messages of `from`, but not the other way round. */
@@ -38,7 +40,10 @@ export interface FaultableCluster extends AsyncDisposable {
   bridge(node: FaultNode): Promise<void>;
   /** Each node is connected with its two neighbors in a ring. With five nodes, each sees another majority. */
   ring(): Promise<void>;
-  /** Each node is connected with the one before and the one after it in this order. The ends have one connection. */
+  /**
+   * Each node is connected with the one before and the one after it in this order. The ends have one
+   * connection.
+   */
   chain(...order: readonly FaultNode[]): Promise<void>;
 
   /** Alternately disconnects and connects the link until `heal()`. */
@@ -47,7 +52,10 @@ export interface FaultableCluster extends AsyncDisposable {
   throttle(link: Link, bytesPerSecond: number): Promise<void>;
   /** Applies in each direction, so a round trip takes twice as long. `jitterMs` is the random deviation. */
   delay(link: Link, ms: number, jitterMs?: number): Promise<void>;
-  /** Both ends keep their connection, but nothing passes on this or any new one, and nothing is delivered later. */
+  /**
+   * Both ends keep their connection, but nothing passes on this or any new one, and nothing is delivered
+   * later.
+   */
   halfOpen(link: Link): Promise<void>;
   /** Resets the connections, possibly in the middle of a frame. New ones are allowed. */
   cut(link: Link): Promise<void>;
@@ -70,9 +78,14 @@ export interface FaultableCluster extends AsyncDisposable {
 
   /** Changes the node's wall clock by this amount. Timers and the monotonic clock are not affected. */
   clockJump(node: FaultNode, ms: number): Promise<void>;
-  /** All clocks of the node, including the monotonic one, run faster by this percentage; slower if it is negative. */
+  /**
+   * All clocks of the node, including the monotonic one, run faster by this percentage; slower if it is
+   * negative.
+   */
   clockDrift(node: FaultNode, percent: number): Promise<void>;
-  /** Kills the node at the `nth` sync of its disk from now, either before the data is durable or right after. */
+  /**
+   * Kills the node at the `nth` sync of its disk from now, either before the data is durable or right after.
+   */
   crashAtSync(node: FaultNode, nth: number, when: 'before' | 'after'): Promise<void>;
   /** Makes every later sync of the node's disk fail (EIO). */
   failSync(node: FaultNode): Promise<void>;
@@ -86,8 +99,8 @@ export interface FaultableCluster extends AsyncDisposable {
   powerCut(node: FaultNode): Promise<void>;
 
   /**
-   * Repairs all links, clocks and disks, and resumes paused nodes. Nodes that are down stay down. Delayed data arrives,
-   * as TCP would send it again. Dropped data was lost with its connection.
+   * Repairs all links, clocks and disks, and resumes paused nodes. Nodes that are down stay down. Delayed
+   * data arrives, as TCP would send it again. Dropped data was lost with its connection.
    */
   heal(): Promise<void>;
 
@@ -95,7 +108,9 @@ export interface FaultableCluster extends AsyncDisposable {
    * Returns cumulative fault counters. Comparing them before and after a fault proves that it took effect.
    */
   proof(): Promise<Proof>;
-  /** The path to the node's data or a copy of it on this machine, for the audit after the node was stopped. */
+  /**
+   * The path to the node's data or a copy of it on this machine, for the audit after the node was stopped.
+   */
   dataDirectory(node: FaultNode): Promise<string>;
   /** Returns the node's log output, with the newest line last. */
   logLines(node: FaultNode): Promise<readonly string[]>;
@@ -103,7 +118,9 @@ export interface FaultableCluster extends AsyncDisposable {
 
 export interface FaultNode {
   readonly id: string;
-  /** HOST:PORT for clients and HTTP, as reachable from the tests. It does not change when the node restarts. */
+  /**
+   * HOST:PORT for clients and HTTP, as reachable from the tests. It does not change when the node restarts.
+   */
   readonly client: string;
   /** The directory with the clients' certificates, if the node uses TLS. */
   readonly tls?: string | undefined;
@@ -161,8 +178,8 @@ export function unsupported(why: string): Capability {
 
 export interface Proof {
   /**
-   * One for each direction of each link between two nodes. Also between `clients` and a node, if faults affect those
-   * links.
+   * One for each direction of each link between two nodes. Also between `clients` and a node, if faults
+   * affect those links.
    */
   readonly links: readonly LinkProof[];
   readonly nodes: readonly NodeProof[];

@@ -23,7 +23,10 @@ type Client = Awaited<ReturnType<typeof connect>>;
 /** Small limits, so that a few writes cause snapshots, log compaction and the use of the scratch file. */
 const SMALL_LIMITS = ['--snapshot-log-bytes', '65536', '--memory-budget-bytes', '65536'];
 
-/** A standalone node whose file operations can be listed and failed. It remembers the writes that it acknowledged. */
+/**
+ * A standalone node whose file operations can be listed and failed. It remembers the writes that it
+ * acknowledged.
+ */
 export class TracedNode extends LocalNode implements AsyncDisposable {
   readonly #dir: string;
   #acknowledged = new Map<string, string>();
@@ -102,7 +105,10 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
     }
   }
 
-  /** Kills the node, starts it again without faults, and returns the acknowledged keys that are missing or wrong. */
+  /**
+   * Kills the node, starts it again without faults, and returns the acknowledged keys that are missing or
+   * wrong.
+   */
   async lostKeys(): Promise<readonly string[]> {
     if (this.alive) await this.kill9();
     await using node = await startNode({

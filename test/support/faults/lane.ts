@@ -1,8 +1,9 @@
 /**
- * One direction of one link, with the current network condition. Each connection over the link asks its lane what to do
- * with each chunk of bytes, and the lane counts them.
+ * One direction of one link, with the current network condition. Each connection over the link asks its lane
+ * what to do with each chunk of bytes, and the lane counts them.
  *
- * TCP never loses bytes in the middle of a stream, and neither does a lane. TCP retransmits what a network drops:
+ * TCP never loses bytes in the middle of a stream, and neither does a lane. TCP retransmits what a network
+ * drops:
  *
  *   condition   effect                                 afterwards
  *   pass        delivered at once
@@ -30,11 +31,15 @@ export const DROP: Condition = { kind: 'drop' };
 /** The payload of a TCP segment over Ethernet. */
 const SEGMENT_BYTES = 1_448;
 /**
- * The time until a lost segment is sent again. The segments behind it (a heartbeat every 50 ms) reveal the loss (RACK,
- * RFC 8985 §7.2). For a lost retransmission the time doubles, as with retransmission timeouts (RFC 6298 §5.5).
+ * The time until a lost segment is sent again. The segments behind it (a heartbeat every 50 ms) reveal the
+ * loss (RACK, RFC 8985 §7.2). For a lost retransmission the time doubles, as with retransmission timeouts
+ * (RFC 6298 §5.5).
  */
 const REPEAT_MS = 50;
-/** The fifth retransmission always arrives. That is after 1.5 s, when both sides have already closed the connection. */
+/**
+ * The fifth retransmission always arrives. That is after 1.5 s, when both sides have already closed the
+ * connection.
+ */
 const MAX_REPEATS = 5;
 /** The size of a blocked connection attempt. */
 const SYN_BYTES = 40;

@@ -1,8 +1,8 @@
 /**
  * A TCP proxy in front of one address. Connections reach the target through two lanes, one per direction.
  *
- * While a lane is closed, no connection is established, as with a dropped SYN. The target does not notice clients that
- * stop trying in the meantime.
+ * While a lane is closed, no connection is established, as with a dropped SYN. The target does not notice
+ * clients that stop trying in the meantime.
  */
 
 import type { AddressInfo, Server, Socket } from 'node:net';
@@ -24,7 +24,10 @@ export class LinkProxy {
     this.#server = server;
   }
 
-  /** Listens on its own port. `forth` is the direction to the target, and `back` the direction of the responses. */
+  /**
+   * Listens on its own port. `forth` is the direction to the target, and `back` the direction of the
+   * responses.
+   */
   static async listen(target: ProxyTarget, forth: Lane, back: Lane, port = 0): Promise<LinkProxy> {
     const server = createServer({ noDelay: true, allowHalfOpen: true });
     const proxy = new LinkProxy(server);

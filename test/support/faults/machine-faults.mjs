@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 const SOURCE = fileURLToPath(new URL('machine-faults.c', import.meta.url));
 
 /**
- * Builds the library that simulates hardware and system faults for a process, in `dir`. Returns the reason if that
- * is impossible: no compiler, or no LD_PRELOAD.
+ * Builds the library that simulates hardware and system faults for a process, in `dir`. Returns the reason if
+ * that is impossible: no compiler, or no LD_PRELOAD.
  * @param {string} dir @returns {{ readonly library: string } | { readonly why: string }}
  */
 export function buildMachineFaults(dir) {

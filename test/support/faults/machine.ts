@@ -1,6 +1,6 @@
 /**
- * Controls simulated faults of the machine below one process. The process loads machine-faults.c, which reads the
- * settings written here.
+ * Controls simulated faults of the machine below one process. The process loads machine-faults.c, which reads
+ * the settings written here.
  */
 import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -54,8 +54,8 @@ export class Machine {
   }
 
   /**
-   * All clocks of the process run faster by this percentage, including the monotonic one. Negative values make them
-   * slower.
+   * All clocks of the process run faster by this percentage, including the monotonic one. Negative values
+   * make them slower.
    */
   setClockFaster(percent: number): void {
     this.#controls.writeInt32LE(percent * 10, FASTER_OFFSET);

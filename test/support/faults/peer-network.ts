@@ -1,6 +1,6 @@
 /**
- * The network between the nodes of a process cluster. It has a lane for each direction of each pair, and a proxy for
- * each node that another one connects to. Of two nodes, the one with the smaller id opens the link
+ * The network between the nodes of a process cluster. It has a lane for each direction of each pair, and a
+ * proxy for each node that another one connects to. Of two nodes, the one with the smaller id opens the link
  * (src/transport/peers/handshake.ts), but a node that asks for its place connects to all others
  * (src/transport/peers/join-requester.ts).
  */

@@ -1,6 +1,6 @@
 /**
- * One direction of one connection. Reads bytes from one socket, asks the lane about them, and writes them to the other
- * socket.
+ * One direction of one connection. Reads bytes from one socket, asks the lane about them, and writes them to
+ * the other socket.
  */
 import type { Socket } from 'node:net';
 
@@ -60,7 +60,10 @@ export class Pipe {
     this.pump();
   }
 
-  /** Delivers everything that is due, and schedules itself for the rest. Also called when the lane has changed. */
+  /**
+   * Delivers everything that is due, and schedules itself for the rest. Also called when the lane has
+   * changed.
+   */
   pump(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;

@@ -4,8 +4,8 @@ import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 export const SHARE_A_DISK = 'processes share the disk of this machine';
 
 /**
- * Whether the machine's faults can be simulated for processes, and whether each node can have its own disk. Otherwise
- * the reason.
+ * Whether the machine's faults can be simulated for processes, and whether each node can have its own disk.
+ * Otherwise the reason.
  */
 export function processCapabilities(
   machine: Capability,

@@ -1,6 +1,7 @@
 /**
- * A proxy between some clients and a cluster that loses responses. The given percentage of each node's data is lost
- * together with its connection, because TCP loses data only in this way. The node has received the request.
+ * A proxy between some clients and a cluster that loses responses. The given percentage of each node's data
+ * is lost together with its connection, because TCP loses data only in this way. The node has received the
+ * request.
  */
 
 import type { FaultNode } from './faultable-cluster.ts';

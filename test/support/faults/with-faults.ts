@@ -1,4 +1,7 @@
-/** Adds proxies and simulated machines to a cluster of processes: `await Cluster.start(withFaults({ nodes: 5 }))`. */
+/**
+ * Adds proxies and simulated machines to a cluster of processes:
+ * `await Cluster.start(withFaults({ nodes: 5 }))`.
+ */
 import path from 'node:path';
 
 import type { ProcessFaults, ProcessOptions, Wiring } from '../harness/processes.mjs';
@@ -94,7 +97,9 @@ function proxiesOf(
   return Object.fromEntries(others.map(({ id, peer }) => [peer, network.addressFor(own, id)]));
 }
 
-/** Loads the modules that cause faults inside a node on a signal, and the one that dials through `proxies`. */
+/**
+ * Loads the modules that cause faults inside a node on a signal, and the one that dials through `proxies`.
+ */
 function faultEnv(
   busyFile: string,
   proxies: Readonly<Record<string, string>> | null,

@@ -1,5 +1,5 @@
-// Loaded into the node (NODE_OPTIONS --import). On SIGPWR, changes the state in the node's memory once, as a defective
-// memory module could.
+// Loaded into the node (NODE_OPTIONS --import). On SIGPWR, changes the state in the node's memory once, as a
+// defective memory module could.
 import { Session } from 'node:inspector/promises';
 
 process.on('SIGPWR', () => {
@@ -8,7 +8,9 @@ process.on('SIGPWR', () => {
   });
 });
 
-/** The program is bundled, so no module exports its state machine. It is found among all objects in memory. */
+/**
+ * The program is bundled, so no module exports its state machine. It is found among all objects in memory.
+ */
 async function corruptState() {
   const session = new Session();
   session.connect();

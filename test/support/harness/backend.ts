@@ -23,7 +23,9 @@ export interface Backend {
   readonly faults: Faults | null;
   host(node: FaultNode): Host;
   status(node: FaultNode): Promise<Status>;
-  /** Bootstraps the cluster while its nodes start for the first time. Missing if the nodes' runners do that. */
+  /**
+   * Bootstraps the cluster while its nodes start for the first time. Missing if the nodes' runners do that.
+   */
   initWhile?(started: Promise<void>): Promise<void>;
   /** Removes everything that the back end has created. */
   close(): Promise<void>;

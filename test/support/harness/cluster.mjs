@@ -11,13 +11,15 @@ import { waitFor } from './wait-for.mjs';
  * @typedef {import('./backend.ts').Link} Link
  * @typedef {import('./processes.mjs').ProcessOptions} ProcessOptions
  * @typedef {import('../faults/faultable-cluster.ts').FaultableCluster} FaultableCluster
- * @typedef {NonNullable<Parameters<typeof connect>[1]> & { readonly only?: readonly FaultNode[] }} ConnectOptions
+ * @typedef {NonNullable<Parameters<typeof connect>[1]> & { readonly only?: readonly FaultNode[] }}
+ *   ConnectOptions
  */
 
 const DEFAULT_FLAP_TIMES = { downMs: 1_000, upMs: 1_000 };
 
 /**
- * A cluster of real nodes. Its back end runs them as processes or as containers. `FaultableCluster` describes the faults.
+ * A cluster of real nodes. Its back end runs them as processes or as containers. `FaultableCluster` describes
+ * the faults.
  * @template {Backend} [B=Processes]
  * @implements {FaultableCluster}
  */
@@ -114,8 +116,8 @@ export class Cluster {
   }
 
   /**
-   * Returns an SDK client that is closed with the cluster. `only` limits the initial endpoints; by default they are all
-   * nodes. @param {ConnectOptions} [options]
+   * Returns an SDK client that is closed with the cluster. `only` limits the initial endpoints; by default
+   * they are all nodes. @param {ConnectOptions} [options]
    */
   async connect({ only = this.nodes, ...options } = {}) {
     const tls = only[0]?.tls;

@@ -29,8 +29,8 @@ export async function freePorts(count) {
 }
 
 /**
- * Returns `count` addresses (`host:port`) for nodes that restart. On Linux each call gets its own loopback address, so
- * that no other process takes a port before the node starts or while it is down.
+ * Returns `count` addresses (`host:port`) for nodes that restart. On Linux each call gets its own loopback
+ * address, so that no other process takes a port before the node starts or while it is down.
  * @param {number} count @returns {Promise<string[]>}
  */
 export async function freeAddresses(count) {
@@ -39,7 +39,8 @@ export async function freeAddresses(count) {
 }
 
 /**
- * All addresses in 127/8 belong to this machine (RFC 1122, section 3.2.1.3). Those in 127.0 are left to other programs.
+ * All addresses in 127/8 belong to this machine (RFC 1122, section 3.2.1.3). Those in 127.0 are left to other
+ * programs.
  */
 function ownLoopback() {
   return `127.${randomInt(1, 255)}.${randomInt(0, 256)}.${randomInt(1, 255)}`;

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 const REAPER = fileURLToPath(new URL('reaper.mjs', import.meta.url));
 
 /**
- * Cleans up processes and directories when `close` is called, and also when this process ends in any way. A separate
- * process does the work (reaper.mjs).
+ * Cleans up processes and directories when `close` is called, and also when this process ends in any way. A
+ * separate process does the work (reaper.mjs).
  */
 export class Leftovers {
   #reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'ignore', 'inherit'] });

@@ -11,17 +11,22 @@ import { SupervisedProcess } from './supervised-process.mjs';
  * @property {string} peer
  * @property {string} dataDir
  * @property {readonly string[]} args
- * @property {{ isNew: boolean }} [bootstrapping] shared by the nodes of a cluster; `isNew` until one of them has been ready
+ * @property {{ isNew: boolean }} [bootstrapping] shared by the nodes of a cluster; `isNew` until one of them
+ *   has been ready
  * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
  * @property {string | undefined} [main] another program than the `quorate` of this tree
  * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {string | undefined} [cgroup] the directory of the control group that it runs in; that of this process unless given
+ * @property {string | undefined} [cgroup] the directory of the control group that it runs in; that of this
+ *   process unless given
  * @property {string | undefined} [tls] it speaks TLS, and this directory has a client's certificates
- * @property {import('./backend.ts').Machine | null | undefined} [machine] simulates faults of its clock and disk
+ * @property {import('./backend.ts').Machine | null | undefined} [machine] simulates faults of its clock and
+ *   disk
  */
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
-/** The nodes share one machine, so each gets one background thread of V8, as in src/cli/demo/node-process.ts. */
+/**
+ * The nodes share one machine, so each gets one background thread of V8, as in src/cli/demo/node-process.ts.
+ */
 const ONE_V8_THREAD = '--v8-pool-size=1';
 /** The process must be in the control group before it starts, because Node chooses its memory limits then. */
 const ENTER_AND_RUN = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
@@ -39,7 +44,10 @@ export class LocalNode extends SupervisedProcess {
   #plan;
   #main;
   #isReady = false;
-  /** With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it. @type {string | undefined} */
+  /**
+   * With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it.
+   * @type {string | undefined}
+   */
   #clientKeys;
 
   /** @param {NodePlan} plan @param {import('./process-group.mjs').ProcessGroup} group */
@@ -55,12 +63,18 @@ export class LocalNode extends SupervisedProcess {
     this.#main = plan.main ?? MAIN;
   }
 
-  /** Runs another program from the next start on, such as another version. @param {string} [main] that of this tree by default */
+  /**
+   * Runs another program from the next start on, such as another version.
+   * @param {string} [main] that of this tree by default
+   */
   use(main = MAIN) {
     this.#main = main;
   }
 
-  /** Starts the process without waiting for it. @param {readonly string[]} [args] instead of those it was made with */
+  /**
+   * Starts the process without waiting for it.
+   * @param {readonly string[]} [args] instead of those it was made with
+   */
   launch(args = this.args) {
     const { cgroup, env, machine, bootstrapping } = this.#plan;
     const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
@@ -105,7 +119,11 @@ export class LocalNode extends SupervisedProcess {
   }
 }
 
-/** @param {{ id: string, client: string, peer: string, dataDir: string }} plan @param {string} name @param {string} peers */
+/**
+ * @param {{ id: string, client: string, peer: string, dataDir: string }} plan
+ * @param {string} name
+ * @param {string} peers
+ */
 export function startArgs(plan, name, peers) {
   const { id, dataDir, client, peer } = plan;
   const flags = { id, data: dataDir, cluster: name, peers, client, peer };

@@ -4,11 +4,17 @@ import path from 'node:path';
 
 import { Leftovers } from './leftovers.mjs';
 
-/** A temporary directory and the processes that use it. Both are removed by `close`, and also if the owner crashes. */
+/**
+ * A temporary directory and the processes that use it. Both are removed by `close`, and also if the owner
+ * crashes.
+ */
 export class ProcessGroup {
   /** @readonly */ dir;
   #leftovers = new Leftovers();
-  /** The promise of each running process's end. @type {Map<import('node:child_process').ChildProcess, Promise<void>>} */
+  /**
+   * The promise of each running process's end.
+   * @type {Map<import('node:child_process').ChildProcess, Promise<void>>}
+   */
   #running = new Map();
 
   /** @param {string} dir */
@@ -35,7 +41,10 @@ export class ProcessGroup {
     this.#running.set(child, ended);
   }
 
-  /** Kills all processes that still run, including paused ones, and removes the directory. Can be called twice. */
+  /**
+   * Kills all processes that still run, including paused ones, and removes the directory. Can be called
+   * twice.
+   */
   async close() {
     for (const child of this.#running.keys()) child.kill('SIGKILL');
     await Promise.all(this.#running.values());

@@ -19,7 +19,8 @@ import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
  * @property {string | undefined} [main] another program than the `quorate` of this tree
  * @property {string | undefined} [cgroup] the directory of the control group that all nodes run in
  * @property {boolean} [tls] with certificates for every node, and for a client in `clientKeys`
- * @property {(dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>} [faults] see `withFaults` in test/support/faults
+ * @property {(dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>} [faults] see `withFaults` in
+ *   test/support/faults
  *
  * @typedef {{ id: string, client: string, peer: string }} Address HOST:PORT on which a process listens
  * @typedef {{ id: string }} Named
@@ -69,7 +70,10 @@ export class Processes {
     this.clientKeys = options.tls === true ? path.join(this.#certs, 'client') : null;
   }
 
-  /** Chooses ports and directories and creates the nodes, without starting them. @param {ProcessOptions} [options] */
+  /**
+   * Chooses ports and directories and creates the nodes, without starting them.
+   * @param {ProcessOptions} [options]
+   */
   static async plan(options = {}) {
     const { nodes = 3, dataDirs = [], tls = false } = options;
     const group = await ProcessGroup.create();
@@ -120,7 +124,8 @@ export class Processes {
   }
 
   /**
-   * Gives a stopped node other addresses. It keeps its data, and only its own `--peers` contains the new addresses.
+   * Gives a stopped node other addresses. It keeps its data, and only its own `--peers` contains the new
+   * addresses.
    * @param {string} id
    */
   async move(id) {
@@ -128,7 +133,11 @@ export class Processes {
     return this.#add(address, this.#peersWith(address), this.host(address).node.dataDir);
   }
 
-  /** Starts an unwanted second process of a node, which is not one of `nodes`. @param {Named} node @param {BesideOptions} [options] */
+  /**
+   * Starts an unwanted second process of a node, which is not one of `nodes`.
+   * @param {Named} node
+   * @param {BesideOptions} [options]
+   */
   async launchBeside({ id }, { data, cluster = this.name, inPlace = false } = {}) {
     const address = inPlace ? { id, ...this.host({ id }).node.addresses } : await freshAddress(id);
     this.#extraNodes += 1;
@@ -146,7 +155,12 @@ export class Processes {
     await this.faults?.network.close();
   }
 
-  /** Creates a node, in place of the one with the same id. @param {Address} address @param {string} peers @param {string} [dataDir] */
+  /**
+   * Creates a node, in place of the one with the same id.
+   * @param {Address} address
+   * @param {string} peers
+   * @param {string} [dataDir]
+   */
   #add(address, peers, dataDir) {
     const { id } = address;
     const { env, main, cgroup } = this.#options;
@@ -202,7 +216,11 @@ function peersOf(nodes) {
   return nodes.map(({ id, peer }) => `${id}=${peer}`).join(',');
 }
 
-/** Creates the certificates of these nodes and of a client. @param {string} dir @param {readonly Address[]} nodes */
+/**
+ * Creates the certificates of these nodes and of a client.
+ * @param {string} dir
+ * @param {readonly Address[]} nodes
+ */
 async function makeKeys(dir, nodes) {
   await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', dir, '--peers', peersOf(nodes)]);
 }

@@ -1,7 +1,7 @@
 /**
- * Ends shortly after the process that started it. When its standard input ends for any reason, including a crash or
- * SIGKILL of that process, it kills the registered processes, and unmounts and removes the registered directories. Reads
- * one command per line:
+ * Ends shortly after the process that started it. When its standard input ends for any reason, including a
+ * crash or SIGKILL of that process, it kills the registered processes, and unmounts and removes the
+ * registered directories. Reads one command per line:
  *
  *   started 123 · exited 123 · directory /tmp/x
  */
@@ -31,7 +31,8 @@ for await (const line of createInterface({ input: process.stdin })) {
 
 for (const pid of alive) kill(pid);
 for (const dir of dirs) {
-  // Commands that the ended process had started can still run. For example, a mount could finish after the last umount.
+  // Commands that the ended process had started can still run. For example, a mount could finish after the
+  // last umount.
   const deadline = performance.now() + LAST_WORK_MS;
   while (performance.now() < deadline) {
     const others = atWorkIn(dir);

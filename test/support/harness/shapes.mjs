@@ -1,6 +1,6 @@
 /**
- * Computes which nodes receive each other's messages, for the faults that affect the whole network. Pure functions for
- * both back ends.
+ * Computes which nodes receive each other's messages, for the faults that affect the whole network. Pure
+ * functions for both back ends.
  */
 
 /**
@@ -8,12 +8,20 @@
  * @typedef {readonly string[]} Ids
  */
 
-/** Groups may overlap. Nodes that share a group are connected. @param {readonly Ids[]} groups @returns {Reachability} */
+/**
+ * Groups may overlap. Nodes that share a group are connected.
+ * @param {readonly Ids[]} groups
+ * @returns {Reachability}
+ */
 export function partitioned(groups) {
   return (to, from) => groups.some((group) => group.includes(to) && group.includes(from));
 }
 
-/** Two halves of the other nodes, and one node that is connected with all of them. @param {Ids} ids @param {string} bridge */
+/**
+ * Two halves of the other nodes, and one node that is connected with all of them.
+ * @param {Ids} ids
+ * @param {string} bridge
+ */
 export function bridged(ids, bridge) {
   const others = ids.filter((id) => id !== bridge);
   const half = Math.floor(others.length / 2);

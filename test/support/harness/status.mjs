@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * @typedef {import('../../../src/admin/status.ts').NodeStatus} Status
- * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the directory with a client's certificates
+ * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the directory with a client's
+ *   certificates
  */
 
 /** Short, so that a node that a fault has blocked does not hold up a poll of all nodes. */
@@ -18,8 +19,8 @@ export async function readStatus(node, timeoutMs) {
 }
 
 /**
- * Sends `init` to a node that is starting, and repeats it until it succeeds or `started` settles. Returns `started`.
- * The nodes are known to be new, so they need not wait for the greeting of an older cluster.
+ * Sends `init` to a node that is starting, and repeats it until it succeeds or `started` settles. Returns
+ * `started`. The nodes are known to be new, so they need not wait for the greeting of an older cluster.
  * @template T @param {Target} node @param {Promise<T>} started
  */
 export async function initWhile(node, started) {

@@ -64,7 +64,8 @@ export class SupervisedProcess {
 
   /**
    * Starts the process without waiting for it.
-   * @param {Command} command @param {(line: string) => void} [printed] is called with each line of standard output
+   * @param {Command} command
+   * @param {(line: string) => void} [printed] is called with each line of standard output
    */
   spawn({ program, args, env, cwd }, printed) {
     if (this.#child !== null) throw new Error(`${this.id} is already running`);
@@ -96,7 +97,8 @@ export class SupervisedProcess {
   }
 
   /**
-   * Resolves when `isReady` returns true. Rejects with the log after a timeout, and at once if the process ends.
+   * Resolves when `isReady` returns true. Rejects with the log after a timeout, and at once if the process
+   * ends.
    * @param {() => boolean | Promise<boolean>} isReady
    */
   async untilReady(isReady) {
@@ -117,7 +119,10 @@ export class SupervisedProcess {
     return await this.#exit;
   }
 
-  /** Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not respond. */
+  /**
+   * Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not
+   * respond.
+   */
   pause() {
     this.signal('SIGSTOP');
     this.#count.pauses += 1;
@@ -129,7 +134,10 @@ export class SupervisedProcess {
     this.#paused = false;
   }
 
-  /** Stops the process gracefully with SIGTERM, and returns how it ended. After a timeout, kills it and rejects. */
+  /**
+   * Stops the process gracefully with SIGTERM, and returns how it ended. After a timeout, kills it and
+   * rejects.
+   */
   async stop() {
     if (this.#paused) this.resume();
     this.signal('SIGTERM');

@@ -11,9 +11,9 @@ const POLL_SHARE = 0.02;
 const WAIT_TIMEOUT_MS = 30_000;
 
 /**
- * Polls until `probe` returns a value other than undefined. Errors of the probe are ignored until the timeout. Then
- * rejects with the description and the last error. The probe is called once more after the timeout, in case this
- * process was delayed.
+ * Polls until `probe` returns a value other than undefined. Errors of the probe are ignored until the
+ * timeout. Then rejects with the description and the last error. The probe is called once more after the
+ * timeout, in case this process was delayed.
  * @template T
  * @param {string} what
  * @param {() => T | undefined | Promise<T | undefined>} probe

@@ -1,4 +1,6 @@
-/** Wrong histories of keys with leases. Such keys are deleted together when the lease ends, and not before. */
+/**
+ * Wrong histories of keys with leases. Such keys are deleted together when the lease ends, and not before.
+ */
 import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_LEASES: readonly BadHistory[] = [

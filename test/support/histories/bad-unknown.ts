@@ -1,4 +1,7 @@
-/** Wrong histories of operations without a response. These take effect at most once, at any time after the call. */
+/**
+ * Wrong histories of operations without a response. These take effect at most once, at any time after the
+ * call.
+ */
 import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_UNKNOWN: readonly BadHistory[] = [

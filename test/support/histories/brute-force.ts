@@ -1,4 +1,7 @@
-/** Tries all orders one after the other, without a cache, hints or partitions. Suitable for up to ten operations. */
+/**
+ * Tries all orders one after the other, without a cache, hints or partitions. Suitable for up to ten
+ * operations.
+ */
 import type { Model, TimedCall } from '../../../src/sim/linearizability/index.ts';
 
 export function isLinearizable<Input, Output, State>(

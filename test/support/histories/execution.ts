@@ -1,10 +1,10 @@
 /**
- * Generates legal histories. A random program runs its operations one after the other on the real state machine. Each
- * operation then gets a random interval around its position that overlaps its neighbors' intervals. So the history is
- * legal whatever the clients do with it.
+ * Generates legal histories. A random program runs its operations one after the other on the real state
+ * machine. Each operation then gets a random interval around its position that overlaps its neighbors'
+ * intervals. So the history is legal whatever the clients do with it.
  *
- * With leases, two are granted before the program begins, and they end when the program says so. The history contains
- * neither.
+ * With leases, two are granted before the program begins, and they end when the program says so. The history
+ * contains neither.
  */
 import * as fc from 'fast-check';
 

@@ -1,6 +1,6 @@
 /**
- * Changes legal histories in typical wrong ways. Some results are legal histories again, so a checker does not have to
- * reject all of them.
+ * Changes legal histories in typical wrong ways. Some results are legal histories again, so a checker does
+ * not have to reject all of them.
  */
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type {
@@ -15,7 +15,10 @@ export type Mutation = keyof typeof MUTATIONS;
 type AnsweredRead = RecordedReadOperation & { readonly outcome: { readonly type: 'ok' } };
 type AckedWrite = RecordedWriteOperation & { readonly outcome: { readonly type: 'ok' } };
 
-/** Each function gets two numbers for its choices. It returns null if the history has nothing that it can change. */
+/**
+ * Each function gets two numbers for its choices. It returns null if the history has nothing that it can
+ * change.
+ */
 const MUTATIONS = {
   /** A read gets the response of another read of the same keys. */
   readResponseOfAnother(execution: Execution, first: number, second: number): Execution | null {

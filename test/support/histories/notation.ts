@@ -1,6 +1,6 @@
 /**
- * Parses histories that are drawn as text. Each line is a client, each column a millisecond, and brackets contain the
- * interval of an operation. `[ … )` is an operation with an unknown result, which never returned.
+ * Parses histories that are drawn as text. Each line is a client, each column a millisecond, and brackets
+ * contain the interval of an operation. `[ … )` is an operation with an unknown result, which never returned.
  *
  *     a    [put x=1 @2]    [get x=2 @3]            x is 1 from revision 2 on
  *     b           [put x=2 @3]      [put x=3 …)
@@ -22,8 +22,9 @@
  *   put x=1 failed                        known to have no effect
  *   compact 3 @5                          compact revision 3
  *
- * Omitted details (no @, no :v) are UNSTATED. The entries of a log have one request each, indices from 1 and term 1;
- * `7/2 put x=1` is at index 7 in term 2. The TTL of a lease is 1 ms, the time of one entry, and `expire 7` ends it.
+ * Omitted details (no @, no :v) are UNSTATED. The entries of a log have one request each, indices from 1 and
+ * term 1; `7/2 put x=1` is at index 7 in term 2. The TTL of a lease is 1 ms, the time of one entry, and
+ * `expire 7` ends it.
  */
 import type {
   ClientOperation,

@@ -79,8 +79,8 @@ function write(words: Words): Operation {
 }
 
 /**
- * `txn if x=1 if y=none do x=2 y=2 on 7` compares values, and then puts keys with one lease. If a comparison fails, it
- * does nothing.
+ * `txn if x=1 if y=none do x=2 y=2 on 7` compares values, and then puts keys with one lease. If a comparison
+ * fails, it does nothing.
  */
 function txn(words: Words): TxnOperation {
   const when: Compare[] = [];

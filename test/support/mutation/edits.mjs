@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
 /**
- * Replaces `find`, which must occur exactly once in `file`. White space in `find` matches any white space, so the edit
- * survives a change of indentation. `file` is relative to the repository.
+ * Replaces `find`, which must occur exactly once in `file`. White space in `find` matches any white space, so
+ * the edit survives a change of indentation. `file` is relative to the repository.
  * @typedef {{ readonly file: string, readonly find: string, readonly replace: string }} Edit
  */
 

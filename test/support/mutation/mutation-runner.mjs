@@ -1,4 +1,7 @@
-/** Applies a mutant and lets its detector look for it. `npm run test:mutation` and test/sim/mutants.test.ts share this code. */
+/**
+ * Applies a mutant and lets its detector look for it. `npm run test:mutation` and test/sim/mutants.test.ts
+ * share this code.
+ */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,28 +16,29 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
 /**
  * @typedef {import('../../sim/mutants/mutant.mjs').Mutant} Mutant
  * @typedef {import('./run-seeds.mjs').Job} Job
- * `by` is "simulator" or a test file, and `what` the violated invariant or the title of the failed test. `seed` found
- * the mutant, as the last of `tries` seeds.
+ * `by` is "simulator" or a test file, and `what` the violated invariant or the title of the failed test.
+ *   `seed` found the mutant, as the last of `tries` seeds.
  * @typedef {{
- *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number, readonly tries: number,
+ *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number, readonly
+ *   tries: number,
  * }} Found
  * `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector.
  * @typedef {Found | { readonly type: 'missed' | 'skipped', readonly why: string }} Result
  */
 
 /**
- * The most seeds that the simulator gets for one mutant. A change to the code gives each seed another history, so each
- * run is a new draw. If one seed finds a mutant with the chance p, all of them miss it with (1 - p)^200. The simulator
- * is the detector only of mutants that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a run
- * misses with 3.5e-5, and one of 80 such runs misses in 0.3 % of the runs. A run ends at the first violation, so only
- * a miss uses the whole budget.
+ * The most seeds that the simulator gets for one mutant. A change to the code gives each seed another
+ * history, so each run is a new draw. If one seed finds a mutant with the chance p, all of them miss it with
+ * (1 - p)^200. The simulator is the detector only of mutants that it has found within six seeds, so p is
+ * usually above 0.2. Even at p = 0.05 a run misses with 3.5e-5, and one of 80 such runs misses in 0.3 % of
+ * the runs. A run ends at the first violation, so only a miss uses the whole budget.
  */
 const MAX_SIMULATOR_SEEDS = 200;
 /** An edit is not type-checked. After a rename it may crash, which must not count as finding the mutant. */
 const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
 /**
- * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds the mutant
- * with the chance 0.5, all of them miss it with 1e-6. Unit tests are deterministic and run once.
+ * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds
+ * the mutant with the chance 0.5, all of them miss it with 1e-6. Unit tests are deterministic and run once.
  */
 const MAX_PROPERTY_SEEDS = 20;
 const MINUTES = 0.5;
@@ -53,7 +57,10 @@ export class MutationRunner {
     process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
   /** Processes of the baseline build that run no seed at the moment. @type {SeedProcess[]} */
   #idle = [];
-  /** Many mutants are found by the same seed, which runs only once without a mutant. @type {Map<string, Promise<void>>} */
+  /**
+   * Many mutants are found by the same seed, which runs only once without a mutant.
+   * @type {Map<string, Promise<void>>}
+   */
   #controls = new Map();
 
   /** @param {string} baselineEntry `entry` of a build without mutants */
@@ -88,7 +95,12 @@ export class MutationRunner {
     await Promise.all(this.#idle.splice(0).map((runner) => runner.close()));
   }
 
-  /** @param {SeedProcess} runner @param {readonly Job[]} jobs @param {string} [invariant] @returns {Promise<Result>} */
+  /**
+   * @param {SeedProcess} runner
+   * @param {readonly Job[]} jobs
+   * @param {string} [invariant]
+   * @returns {Promise<Result>}
+   */
   async #simulate(runner, jobs, invariant) {
     for (const [index, job] of jobs.entries()) {
       const outcome = await runner.run(job);
@@ -190,7 +202,11 @@ export function lineOf(name, result) {
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }
 
-/** Returns how many of `count` mutants were found, and by what. @param {readonly Result[]} results @param {number} count */
+/**
+ * Returns how many of `count` mutants were found, and by what.
+ * @param {readonly Result[]} results
+ * @param {number} count
+ */
 export function summaryOf(results, count) {
   const found = results.filter((result) => result.type === 'found');
   const simulated = found.filter(({ by }) => by === 'simulator').length;

@@ -14,7 +14,8 @@ import { createInterface } from 'node:readline';
  *   readonly protocols?: 'all' | 'websocket', readonly expiry?: 'often' | 'never',
  * }} Options
  * @typedef {Options & { readonly seed: number }} Job
- * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs: number }} Held
+ * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs:
+ *   number }} Held
  * @typedef {{
  *   readonly type: 'broken', readonly seed: number, readonly signature: string, readonly message: string,
  *   readonly cpuMs: number,
@@ -26,12 +27,15 @@ import { createInterface } from 'node:readline';
 const CHILD = path.join(import.meta.dirname, 'seeds-child.mjs');
 const MAX_HEAP_MB = 1_024;
 /**
- * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine needs far
- * less.
+ * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine
+ * needs far less.
  */
 const MAX_SILENCE_MS = 300_000;
 
-/** A process that runs one seed after another. Later seeds run faster, because V8 has compiled the code by then. */
+/**
+ * A process that runs one seed after another. Later seeds run faster, because V8 has compiled the code by
+ * then.
+ */
 export class SeedProcess {
   #child;
   #lines;
@@ -51,7 +55,11 @@ export class SeedProcess {
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
 
-  /** The outcome is `stuck` if the process ends or hangs; it then runs no more seeds. @param {Job} job @returns {Promise<Outcome>} */
+  /**
+   * The outcome is `stuck` if the process ends or hangs; it then runs no more seeds.
+   * @param {Job} job
+   * @returns {Promise<Outcome>}
+   */
   async run(job) {
     const silence = setTimeout(() => {
       this.#failureReason = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;

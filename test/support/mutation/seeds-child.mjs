@@ -1,6 +1,6 @@
 /**
- * Runs seeds on the build whose `sim/index.js` is its argument. Reads one job in each line of standard input, and
- * prints each outcome as a line of JSON. Started by run-seeds.mjs.
+ * Runs seeds on the build whose `sim/index.js` is its argument. Reads one job in each line of standard input,
+ * and prints each outcome as a line of JSON. Started by run-seeds.mjs.
  */
 import { createInterface } from 'node:readline';
 

@@ -1,6 +1,6 @@
 /**
- * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is applied while vitest loads
- * the files. Used by mutation-runner.mjs.
+ * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is applied
+ * while vitest loads the files. Used by mutation-runner.mjs.
  */
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';

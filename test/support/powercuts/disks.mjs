@@ -1,15 +1,15 @@
 /**
- * Simulates disks that can lose power. Written data passes two caches, the machine's memory and the disk's own cache. A
- * sync waits for both, and a power cut empties both. Here each disk is a file. The disks of all machines are on one
- * file system, the rack, and the rack is a file too:
+ * Simulates disks that can lose power. Written data passes two caches, the machine's memory and the disk's
+ * own cache. A sync waits for both, and a power cut empties both. Here each disk is a file. The disks of all
+ * machines are on one file system, the rack, and the rack is a file too:
  *
  *   node ─ page cache ─ ext4 ─ disk 1 ─ page cache ─ XFS ─ rack 1 ═ rack 2 ─ XFS ─ disk 1 ─ ext4 ─ node, started later
  *          the machine's       (loop)   the disk's         (loop) ▲
  *                                                                 ╰ copied at one instant (reflink) while all goes on
  *
- * So the copy contains what was synced, and what the caches had written by themselves, on all machines at the same
- * moment. Copying the data directories or the disks instead would read through the caches, and include data that was
- * never synced.
+ * So the copy contains what was synced, and what the caches had written by themselves, on all machines at the
+ * same moment. Copying the data directories or the disks instead would read through the caches, and include
+ * data that was never synced.
  */
 import { constants } from 'node:fs';
 import { copyFile, mkdir, mkdtemp, rm, truncate, writeFile } from 'node:fs/promises';
@@ -28,8 +28,8 @@ const DISK_BYTES = 4 * 2 ** 30;
 
 const XFS = { make: ['mkfs.xfs', '-q', '-m', 'reflink=1'], mount: 'loop,noatime,nouuid' };
 /**
- * The file systems of the disks. They must not write data because time passes: by default, ext4 commits its journal
- * every five seconds.
+ * The file systems of the disks. They must not write data because time passes: by default, ext4 commits its
+ * journal every five seconds.
  */
 const FILE_SYSTEMS = {
   ext4: { make: ['mkfs.ext4', '-q', '-F'], mount: 'loop,noatime,commit=3600' },
@@ -83,7 +83,10 @@ export class MachineRoom {
     return await this.#mountDisks(rack);
   }
 
-  /** Returns a copy with the state after a power cut at this moment. The original continues. @param {Rack} rack */
+  /**
+   * Returns a copy with the state after a power cut at this moment. The original continues.
+   * @param {Rack} rack
+   */
   async afterPowerCut(rack) {
     const copy = this.#nextRack(rack.disks.length);
     await copyFile(rack.file, copy.file, constants.COPYFILE_FICLONE_FORCE);

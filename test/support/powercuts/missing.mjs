@@ -1,6 +1,9 @@
 import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../engine/system-packages.mjs';
 
-/** Thrown if power cuts cannot be simulated on this machine. The message tells users what is missing and what to do. */
+/**
+ * Thrown if power cuts cannot be simulated on this machine. The message tells users what is missing and what
+ * to do.
+ */
 export class PowerCutsUnsupported extends Error {
   /** @param {string} why whole sentences */
   constructor(why) {
@@ -9,7 +12,10 @@ export class PowerCutsUnsupported extends Error {
   }
 }
 
-/** Installs missing tools if run as root on Debian. @param {(line: string) => void} print each package, before */
+/**
+ * Installs missing tools if run as root on Debian.
+ * @param {(line: string) => void} print each package, before
+ */
 export async function provideDiskTools(print) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) {
     throw new PowerCutsUnsupported(

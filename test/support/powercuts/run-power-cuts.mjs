@@ -20,21 +20,27 @@ import { findLostWrites, Writers } from './writers.mjs';
  * @typedef {object} Verdict
  * @property {number} cut from 1
  * @property {number} afterMs under load
- * @property {number | null} againAfterMs while the nodes came back the power failed once more; null: it did not
+ * @property {number | null} againAfterMs while the nodes came back the power failed once more; null: it did
+ *   not
  * @property {number} acknowledged writes before the cut, from the first round on
  * @property {number} lost of those: not there, or not with their revision and value
- * @property {readonly string[]} complaints about each of them, and about nodes that do not serve or do not agree
+ * @property {readonly string[]} complaints about each of them, and about nodes that do not serve or do not
+ *   agree
  */
 
 const MAX_LOAD_MS = 1_500;
 /**
- * On an idle machine, nodes start faster than this. So some power cuts happen while the nodes open their logs, and some
- * later.
+ * On an idle machine, nodes start faster than this. So some power cuts happen while the nodes open their
+ * logs, and some later.
  */
 const MAX_RETURN_MS = 1_000;
 const AGAIN_SHARE = 0.3;
 
-/** @param {MachineRoom} room @param {Plan} plan @param {(verdict: Verdict) => void} tell each, once it is known */
+/**
+ * @param {MachineRoom} room
+ * @param {Plan} plan
+ * @param {(verdict: Verdict) => void} tell each, once it is known
+ */
 export async function runPowerCuts(room, { cuts, nodes, seed, noFsync = false }, tell) {
   const env = noFsync ? neverSyncing(room.dir) : {};
   const site = await Site.on(room, await room.newRack(nodes), env);
@@ -90,7 +96,9 @@ async function cutOnReturn(site, afterMs) {
 }
 
 /**
- * Starts the nodes and compares their data with the notes. @param {Site} site @param {import('./writers.mjs').Notes}
+ * Starts the nodes and compares their data with the notes.
+ * @param {Site} site
+ * @param {import('./writers.mjs').Notes}
  * notes
  */
 async function verify(site, notes) {

@@ -24,7 +24,10 @@ export class Site {
   }
 
   /**
-   * Creates one node per disk, without starting them. @param {MachineRoom} room @param {Rack} rack @param {Env} env for
+   * Creates one node per disk, without starting them.
+   * @param {MachineRoom} room
+   * @param {Rack} rack
+   * @param {Env} env for
    * every node
    */
   static async on(room, rack, env) {
@@ -33,7 +36,9 @@ export class Site {
     return new Site(room, rack, cluster, env);
   }
 
-  /** Returns a copy of the cluster after a power cut at this moment, with other ports. The original continues. */
+  /**
+   * Returns a copy of the cluster after a power cut at this moment, with other ports. The original continues.
+   */
   async afterPowerCut() {
     return await Site.on(this.#room, await this.#room.afterPowerCut(this.rack), this.#env);
   }

@@ -1,8 +1,8 @@
 import { waitFor } from '../harness/wait-for.mjs';
 
 /**
- * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its value is
- * derived from the key.
+ * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
+ * value is derived from the key.
  * @typedef {Awaited<ReturnType<typeof import('quorate').connect>>} Database
  * @typedef {ReadonlyMap<string, number>} Notes the revision that each acknowledged key was given
  */
@@ -10,7 +10,10 @@ import { waitFor } from '../harness/wait-for.mjs';
 const LANES = 32;
 const WAIT_TIMEOUT_MS = 20_000;
 const PREFIX = 'cuts/';
-/** Most values are small. Some large ones fill log files, so that LevelDB starts new files and compacts old ones. */
+/**
+ * Most values are small. Some large ones fill log files, so that LevelDB starts new files and compacts old
+ * ones.
+ */
 const LARGE_EVERY = 20;
 const LARGE_REPEATS = 3_000;
 
@@ -63,7 +66,9 @@ export class Writers {
 }
 
 /**
- * Returns one line for each acknowledged write that is missing or different. @param {Database} db @param {Notes} notes
+ * Returns one line for each acknowledged write that is missing or different.
+ * @param {Database} db
+ * @param {Notes} notes
  */
 export async function findLostWrites(db, notes) {
   /** @type {Map<string, string>} */

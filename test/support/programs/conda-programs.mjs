@@ -1,6 +1,6 @@
 /**
- * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache directory, and nothing is
- * installed on the machine. Delete that directory to look for newer versions.
+ * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache directory, and
+ * nothing is installed on the machine. Delete that directory to look for newer versions.
  * @typedef {object} CondaPrograms
  * @property {string} name of the cache directory
  * @property {readonly string[]} packages as conda names them, such as `vault` or `kubernetes-server>=1.34`
@@ -18,8 +18,9 @@ const INSTALLERS = ['micromamba', 'mamba', 'conda'];
 const INSTALL_TIMEOUT_MS = 600_000;
 
 /**
- * Returns the directory that contains the programs, and downloads them first if one is missing. Rejects with the reason if
- * that is impossible. Two processes must not download the same set at once, so the test command does it before the tests.
+ * Returns the directory that contains the programs, and downloads them first if one is missing. Rejects with
+ * the reason if that is impossible. Two processes must not download the same set at once, so the test command
+ * does it before the tests.
  * @param {CondaPrograms} wanted
  */
 export async function provideFromConda({ name, packages, programs }) {

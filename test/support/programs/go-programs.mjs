@@ -15,8 +15,8 @@ export const GO = [
 ];
 
 /**
- * Returns the path of the compiled program, which is deleted when this process ends. The first build on a machine takes
- * minutes; Go caches the result.
+ * Returns the path of the compiled program, which is deleted when this process ends. The first build on a
+ * machine takes minutes; Go caches the result.
  * @param {string} source
  */
 export async function buildGoProgram(source) {

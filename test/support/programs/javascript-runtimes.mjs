@@ -1,6 +1,7 @@
 /**
- * Provides the runtimes, frameworks and test runners of `test/package/runtimes`, from the npm packages of their makers. They take
- * about a gigabyte, so they go into a cache directory and are no development dependencies.
+ * Provides the runtimes, frameworks and test runners of `test/package/runtimes`, from the npm packages of
+ * their makers. They take about a gigabyte, so they go into a cache directory and are no development
+ * dependencies.
  */
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -28,7 +29,10 @@ export const VERSIONS = {
 export const RUNTIMES = path.join(CACHE, 'runtimes');
 const INSTALL_TIMEOUT_MS = 600_000;
 
-/** Installs them unless they are there. Two processes must not do so at once, so the test command does it before the tests. */
+/**
+ * Installs them unless they are there. Two processes must not do so at once, so the test command does it
+ * before the tests.
+ */
 export async function provideRuntimes() {
   const wanted = JSON.stringify({ private: true, dependencies: VERSIONS });
   const installed = path.join(RUNTIMES, 'installed.json');

@@ -1,6 +1,6 @@
 /**
- * Provides the newest etcd that Debian has. The package of Debian's unstable release is unpacked into a cache directory, and
- * nothing is installed. Delete that directory to look for a newer version.
+ * Provides the newest etcd that Debian has. The package of Debian's unstable release is unpacked into a cache
+ * directory, and nothing is installed. Delete that directory to look for a newer version.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
@@ -62,8 +62,8 @@ export async function describeEtcd(program) {
 }
 
 /**
- * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so those of the machine
- * stay as they are.
+ * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so those of the
+ * machine stay as they are.
  * @param {string} debianPackage @param {string} target
  */
 async function download(debianPackage, target) {

@@ -180,7 +180,10 @@ interface DirectoryCorruption {
   readonly says?: string;
 }
 
-/** Kills the node, corrupts its files and starts it again. It must recover by itself, without delaying the clients. */
+/**
+ * Kills the node, corrupts its files and starts it again. It must recover by itself, without delaying the
+ * clients.
+ */
 async function corruptAndRestart(
   context: ScenarioContext,
   { follower, corruption, says: sentence }: DirectoryCorruption,

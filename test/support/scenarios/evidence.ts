@@ -1,4 +1,6 @@
-/** Keeps the data of a failed run, so that it can be checked again and the nodes' behavior can be examined. */
+/**
+ * Keeps the data of a failed run, so that it can be checked again and the nodes' behavior can be examined.
+ */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

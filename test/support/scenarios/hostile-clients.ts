@@ -1,4 +1,7 @@
-/** Rows 59, 60 and 62: clients that exceed the limits, connections that send invalid data, and all faults at once. */
+/**
+ * Rows 59, 60 and 62: clients that exceed the limits, connections that send invalid data, and all faults at
+ * once.
+ */
 
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
@@ -72,8 +75,8 @@ export const malformedInput: Scenario = {
     context.measure('MiB grown', ((await residentBytes(pid)) - bytesBefore) / MIB, {
       atMost: MAX_GROWTH_BYTES / MIB,
     });
-    // The attacker runs in this process, and so do the proxies between the nodes. So an election does not have to be
-    // the nodes' fault.
+    // The attacker runs in this process, and so do the proxies between the nodes. So an election does not
+    // have to be the nodes' fault.
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: 3 * E_MS });
     await context.sleep(500);
   },

@@ -97,8 +97,8 @@ export class LeaderTrace {
   }
 
   /**
-   * A status can contain a term before it is durable, and a process that is killed then has made no promise in that
-   * term. But the leader of a term had its own vote on the disk.
+   * A status can contain a term before it is durable, and a process that is killed then has made no promise
+   * in that term. But the leader of a term had its own vote on the disk.
    */
   #noTermBack(node: string, before: LeaderObservation['status'], now: LeaderObservation['status']): void {
     const restarted = now.uptimeMs < before.uptimeMs;

@@ -37,7 +37,8 @@ interface Held {
 export interface AuditOptions {
   readonly holders: number;
   /**
-   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `MAX_LATENESS_MS`. @default 0
+   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `MAX_LATENESS_MS`.
+   * @default 0
    */
   readonly lateShare?: number;
 }
@@ -77,7 +78,9 @@ export class LeaseAudit {
     this.#failoversMs.push(this.#context.now);
   }
 
-  /** Grants a lease, never renews it, and waits until it ends. Returns null if the lease could not be granted. */
+  /**
+   * Grants a lease, never renews it, and waits until it ends. Returns null if the lease could not be granted.
+   */
   async one(ttlMs: number): Promise<null | 'ended'> {
     const client = this.#client();
     const held = await this.#take(client, ttlMs);

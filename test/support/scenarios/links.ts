@@ -10,7 +10,8 @@ const REPLAYS = 6;
 const CUTS = 10;
 const LOSSY_SECONDS = 6;
 /**
- * Ten heartbeats without a response (src/transport/peers/link-tuning.ts), and the same time again until the status shows it.
+ * Ten heartbeats without a response (src/transport/peers/link-tuning.ts), and the same time again until the
+ * status shows it.
  */
 const SILENCE_MS = 1_000;
 
@@ -112,7 +113,8 @@ export const late: Scenario = {
       const others = nodes.filter((node) => node !== victim);
       await context.cluster.isolate(victim);
       context.provePartitioned([victim], others);
-      // Longer than a silent link is kept. Both sides have closed the connection when its delayed data arrives.
+      // Longer than a silent link is kept. Both sides have closed the connection when its delayed data
+      // arrives.
       await context.sleep(SILENCE_MS - 100);
       await context.cluster.heal();
       await context.sleep(SILENCE_MS - 200);
@@ -187,8 +189,8 @@ function linksAmong(nodes: readonly FaultNode[]): readonly Link[] {
 }
 
 /**
- * Responses per second. TCP retransmits after 200 ms, 400 ms and 800 ms, so one unlucky packet can take most of two
- * seconds.
+ * Responses per second. TCP retransmits after 200 ms, 400 ms and 800 ms, so one unlucky packet can take most
+ * of two seconds.
  */
 async function throughput(context: ScenarioContext): Promise<number> {
   const fromMs = context.now;

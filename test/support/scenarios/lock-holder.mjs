@@ -1,6 +1,7 @@
 /**
- * A program that holds a lock and writes under it, to be paused in the meantime (SIGSTOP): `node lock-holder.mjs URL
- * LOCK GUARDED TTL_MS`. Reads one command per line from standard input, and answers each with a line of JSON.
+ * A program that holds a lock and writes under it, to be paused in the meantime (SIGSTOP):
+ * `node lock-holder.mjs URL LOCK GUARDED TTL_MS`. Reads one command per line from standard input, and answers
+ * each with a line of JSON.
  *
  *   lock          {"token": 7}
  *   write VALUE   {"code": null}, or FENCED if another program holds the lock

@@ -60,7 +60,9 @@ export const holderPaused: Scenario = {
   },
 };
 
-/** Creates a sequential key for the lock. The client with the oldest existing sequential key holds the lock. */
+/**
+ * Creates a sequential key for the lock. The client with the oldest existing sequential key holds the lock.
+ */
 function sequentialPut(lease: bigint): Operation {
   return { ...putWith(lease, Buffer.from(WAIT_QUEUE).toString()), sequential: true };
 }
@@ -75,7 +77,10 @@ function guardedPut(token: number, value: string): Operation {
   return { ...put, conditions: [], returnPrevious: false, fence };
 }
 
-/** Runs lock-holder.mjs and records its requests in the history. Their results are unknown; the log shows them. */
+/**
+ * Runs lock-holder.mjs and records its requests in the history. Their results are unknown; the log shows
+ * them.
+ */
 class Holder implements AsyncDisposable {
   readonly #context: ScenarioContext;
   readonly #child: ChildProcessWithoutNullStreams;

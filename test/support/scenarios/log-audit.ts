@@ -1,6 +1,7 @@
 /**
- * Reads the committed log from the data directories of stopped nodes, with Quorate's own storage and codec. It works on
- * copies, because opening a directory may repair it. The logs of two nodes must be equal as far as both reach.
+ * Reads the committed log from the data directories of stopped nodes, with Quorate's own storage and codec.
+ * It works on copies, because opening a directory may repair it. The logs of two nodes must be equal as far
+ * as both reach.
  */
 import { randomBytes } from 'node:crypto';
 import { cp, mkdtemp, rm } from 'node:fs/promises';

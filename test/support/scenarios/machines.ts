@@ -207,8 +207,8 @@ export const powerCutAll: Scenario = {
 };
 
 /**
- * Disks that report successful syncs without doing them. This is not a row of the matrix. It proves that row 35 can
- * fail.
+ * Disks that report successful syncs without doing them. This is not a row of the matrix. It proves that row
+ * 35 can fail.
  */
 export const powerCutAfterFakeSyncs: Scenario = {
   ...powerCutAll,

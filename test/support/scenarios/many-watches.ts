@@ -22,8 +22,8 @@ const WAIT_TIMEOUT_MS = 60_000;
 /** The factor by which other requests may become slower. */
 const SLOWER = 1.2;
 /**
- * For a connection that does not read, a node keeps the data of one turn (8 MiB). The rest allows for uncollected
- * garbage.
+ * For a connection that does not read, a node keeps the data of one turn (8 MiB). The rest allows for
+ * uncollected garbage.
  */
 const MAX_KEPT_MIB = 32;
 

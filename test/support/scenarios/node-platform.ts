@@ -1,4 +1,6 @@
-/** Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete responses. */
+/**
+ * Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete responses.
+ */
 import { WebSocket } from 'ws';
 
 import type {

@@ -1,6 +1,6 @@
 /**
- * Rows 45 to 48: operators' mistakes when starting nodes. They need processes: a second process on a directory, a copy
- * of it, or other arguments.
+ * Rows 45 to 48: operators' mistakes when starting nodes. They need processes: a second process on a
+ * directory, a copy of it, or other arguments.
  */
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -246,7 +246,9 @@ export const rejoined: Scenario = {
 };
 
 /** When the partition has had time to take effect, requests to the disconnected nodes are rejected. */
-/** From the last change of the links on. Before that, a node may still have been connected with a majority. */
+/**
+ * From the last change of the links on. Before that, a node may still have been connected with a majority.
+ */
 async function minorityRejects(
   context: ScenarioContext,
   nodes: readonly FaultNode[],

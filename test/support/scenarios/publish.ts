@@ -1,4 +1,7 @@
-/** Writes `docs/internals/fault-matrix.md`: what each row requires, and the newest result of each row on each kind of cluster. */
+/**
+ * Writes `docs/internals/fault-matrix.md`: what each row requires, and the newest result of each row on each
+ * kind of cluster.
+ */
 import { writeFile } from 'node:fs/promises';
 
 import type { ClusterKind, Result, Results } from './results.ts';

@@ -1,6 +1,6 @@
 /**
- * A client with one operation at a time, which it records. After an operation with an unknown result it continues under
- * another name, because that operation may still take effect.
+ * A client with one operation at a time, which it records. After an operation with an unknown result it
+ * continues under another name, because that operation may still take effect.
  */
 
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';

@@ -1,4 +1,7 @@
-/** The newest results of the matrix, in a file that each run updates. A row can be run alone or on another machine. */
+/**
+ * The newest results of the matrix, in a file that each run updates. A row can be run alone or on another
+ * machine.
+ */
 import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, release } from 'node:os';

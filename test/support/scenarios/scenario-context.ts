@@ -105,8 +105,9 @@ export class ScenarioContext {
   }
 
   /**
-   * Waits for the first acknowledgement of a write that begins after this call. Returns the time from `sinceMs` to it. An
-   * earlier write does not count, because it may have been served before the fault took effect.
+   * Waits for the first acknowledgement of a write that begins after this call. Returns the time from
+   * `sinceMs` to it. An earlier write does not count, because it may have been served before the fault took
+   * effect.
    */
   async timeToService(sinceMs: number): Promise<number> {
     const calledMs = this.now;
@@ -118,7 +119,10 @@ export class ScenarioContext {
     return served.operation.returnMs - sinceMs;
   }
 
-  /** Waits until each node has served the client that uses only this node. Returns the time from `sinceMs` to the last. */
+  /**
+   * Waits until each node has served the client that uses only this node. Returns the time from `sinceMs` to
+   * the last.
+   */
   async timeToServiceOnAll(sinceMs: number): Promise<number> {
     const calledMs = this.now;
     const served = this.cluster.nodes.map(({ id }) =>
@@ -199,7 +203,10 @@ export class ScenarioContext {
     return tookMs[Math.floor(tookMs.length / 2)] ?? Infinity;
   }
 
-  /** Waits until the first node reports this state of its link to the second one, and returns how long that took. */
+  /**
+   * Waits until the first node reports this state of its link to the second one, and returns how long that
+   * took.
+   */
   async untilLinked(one: FaultNode, other: FaultNode, linked: boolean): Promise<number> {
     const sinceMs = this.now;
     await waitFor(
@@ -232,7 +239,10 @@ export class ScenarioContext {
     this.violations.push(...this.#add(what, value, '', limits));
   }
 
-  /** Records a value for the published table. Chance can break its bounds, so they are checked over several trials. */
+  /**
+   * Records a value for the published table. Chance can break its bounds, so they are checked over several
+   * trials.
+   */
   measure(what: string, value: number, bounds: Limits = {}): void {
     this.misses.push(...this.#add(what, value, '', bounds));
   }

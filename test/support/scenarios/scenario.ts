@@ -81,5 +81,7 @@ export function failuresIn({ violations, misses }: Report): readonly string[] {
   return [...violations, ...misses];
 }
 
-/** The default upper limit of the election timeout. Most time limits of the fault matrix are multiples of it. */
+/**
+ * The default upper limit of the election timeout. Most time limits of the fault matrix are multiples of it.
+ */
 export const E_MS = 600;

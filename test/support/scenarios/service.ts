@@ -2,8 +2,8 @@ import type { Recorded } from './recorder.ts';
 import { isAcknowledgedWrite } from './recorder.ts';
 
 /**
- * Returns the longest time without an acknowledgement between two moments, including the time before the first and
- * after the last one.
+ * Returns the longest time without an acknowledgement between two moments, including the time before the
+ * first and after the last one.
  */
 export function longestGapMs(recorded: readonly Recorded[], fromMs: number, toMs: number): number {
   const times = recorded

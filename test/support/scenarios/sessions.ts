@@ -1,6 +1,6 @@
 /**
- * Exactly once: clients use sessions while responses are lost and leaders are killed. They must find out the result of
- * every write.
+ * Exactly once: clients use sessions while responses are lost and leaders are killed. They must find out the
+ * result of every write.
  */
 import { ResponseDropper } from '../faults/response-dropper.ts';
 import type { Scenario } from './scenario.ts';
@@ -11,14 +11,14 @@ const KEY = new TextEncoder().encode('audit/exactly-once');
 const LOST_PERCENT = 30;
 const KILL_EVERY_MS = 5_000;
 /**
- * Connections that are often reset are reopened after increasing delays. Many more clients would keep this process
- * busy.
+ * Connections that are often reset are reopened after increasing delays. Many more clients would keep this
+ * process busy.
  */
 const CLIENTS = 32;
 const TIMEOUT_MS = 5_000;
 /**
- * Only a time limit, not a requirement. Beside two programs that used both processors, 27 increments per second were
- * reached.
+ * Only a time limit, not a requirement. Beside two programs that used both processors, 27 increments per
+ * second were reached.
  */
 const SECONDS_EACH = 1 / 20;
 /** For the start and the final checks. */

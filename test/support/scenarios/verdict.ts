@@ -1,5 +1,6 @@
 /**
- * Compares the acknowledged operations with the logs of the stopped nodes, and checks the history's linearizability.
+ * Compares the acknowledged operations with the logs of the stopped nodes, and checks the history's
+ * linearizability.
  */
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
@@ -19,9 +20,9 @@ function linearizability(history: History, log: CommittedLog): readonly string[]
 }
 
 /**
- * Each acknowledged write must be in the committed log once, each rejected one must not, and each one with an unknown
- * result may be there at most once. Writes are identified by their content: values are unique, and increments are
- * counted by their amount.
+ * Each acknowledged write must be in the committed log once, each rejected one must not, and each one with an
+ * unknown result may be there at most once. Writes are identified by their content: values are unique, and
+ * increments are counted by their amount.
  */
 function durability(history: History, log: CommittedLog): readonly string[] {
   const stored = tally(doneIn(log).filter(isOfRecordedClients));
@@ -58,7 +59,10 @@ function doneIn(log: CommittedLog): readonly Operation[] {
   });
 }
 
-/** lease-audit.ts checks operations on leases. Nodes write the event log, and record in the rules that they use TLS. */
+/**
+ * lease-audit.ts checks operations on leases. Nodes write the event log, and record in the rules that they
+ * use TLS.
+ */
 function isOfRecordedClients({ type }: Operation): boolean {
   return !type.startsWith('lease') && type !== 'eventLogWrite' && type !== 'accessChange';
 }

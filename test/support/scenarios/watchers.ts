@@ -1,6 +1,6 @@
 /**
- * Watches that run during the faults. Each must receive every change once, in order and grouped by revision, whichever
- * node serves it.
+ * Watches that run during the faults. Each must receive every change once, in order and grouped by revision,
+ * whichever node serves it.
  */
 
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';

@@ -1,8 +1,8 @@
 /**
- * The clients' operations during the faults: puts, conditional puts, increments, deletes, gets and scans of few keys,
- * with unique values and at a fixed rate. One client uses only one node each, so that a disconnected node gets requests
- * all the time and must reject them. A few clients choose their nodes with the SDK and use sessions, as real programs
- * do.
+ * The clients' operations during the faults: puts, conditional puts, increments, deletes, gets and scans of
+ * few keys, with unique values and at a fixed rate. One client uses only one node each, so that a
+ * disconnected node gets requests all the time and must reject them. A few clients choose their nodes with
+ * the SDK and use sessions, as real programs do.
  */
 import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';

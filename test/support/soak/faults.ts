@@ -34,8 +34,8 @@ const MINORITY = (random: RandomStream, nodes: number): number =>
 const ANY = (random: RandomStream, nodes: number): number => random.between(1, nodes);
 
 /**
- * Without `wipe` and `lieAboutSync`, because these lose data that may exist only on unavailable nodes, which Raft does
- * not protect against.
+ * Without `wipe` and `lieAboutSync`, because these lose data that may exist only on unavailable nodes, which
+ * Raft does not protect against.
  */
 export const FAULTS = {
   'one node isolated': links(['isolate'], NOTHING, ({ cluster, order }) => cluster.isolate(at(order, 0))),

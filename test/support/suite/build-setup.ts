@@ -1,4 +1,6 @@
-/** The global setup of the tiers that run `dist`. Vitest calls it only if a file of such a tier is selected. */
+/**
+ * The global setup of the tiers that run `dist`. Vitest calls it only if a file of such a tier is selected.
+ */
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';

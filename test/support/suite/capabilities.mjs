@@ -1,15 +1,19 @@
 /**
- * What tests can need from the machine. A test names a capability as a tag, and is skipped if the machine lacks it.
+ * What tests can need from the machine. A test names a capability as a tag, and is skipped if the machine
+ * lacks it.
  * @typedef {import('../engine/system-packages.mjs').Requirement} Requirement
  * @typedef {object} Capability
  * @property {string} offers
  * @property {'linux' | 'root'} [requires] `root` means root on Linux
  * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
- * @property {() => Promise<unknown>} [download] fills a cache directory, and rejects with the reason if that fails
- * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that fails
+ * @property {() => Promise<unknown>} [download] fills a cache directory, and rejects with the reason if that
+ *   fails
+ * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that
+ *   fails
  * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
  * @typedef {keyof typeof TABLE} CapabilityName
- * @typedef {Readonly<Partial<Record<CapabilityName, string>>>} Lacks for each missing capability, the reason and how to get it
+ * @typedef {Readonly<Partial<Record<CapabilityName, string>>>} Lacks for each missing capability, the reason
+ *   and how to get it
  */
 import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -197,7 +201,10 @@ export async function missingReason({ requires, programs = [], download, probe }
     : `This machine rejects it (${rejection}). In a container, add --privileged.`;
 }
 
-/** Returns the error of the action on one line, or null. @param {(() => Promise<unknown>) | undefined} action */
+/**
+ * Returns the error of the action on one line, or null.
+ * @param {(() => Promise<unknown>) | undefined} action
+ */
 async function failureOf(action) {
   try {
     await action?.();

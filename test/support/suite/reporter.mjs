@@ -1,6 +1,6 @@
 /**
- * Vitest's reporter for the test commands. Vitest counts a test that is not selected as skipped; this reporter leaves
- * such tests out, and writes the outcomes of the others to a file.
+ * Vitest's reporter for the test commands. Vitest counts a test that is not selected as skipped; this
+ * reporter leaves such tests out, and writes the outcomes of the others to a file.
  * @typedef {import('./summary.mjs').Outcome} Outcome
  */
 import { writeFileSync } from 'node:fs';

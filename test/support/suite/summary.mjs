@@ -9,7 +9,8 @@
  * @property {number} durationMs
  * @typedef {object} Run
  * @property {readonly Outcome[]} outcomes
- * @property {Readonly<Record<string, string | undefined>>} lacks the reason for each capability that is missing
+ * @property {Readonly<Record<string, string | undefined>>} lacks the reason for each capability that is
+ *   missing
  * @property {boolean} strict a skip counts as a failure
  */
 

@@ -6,17 +6,21 @@
  * @property {number} timeoutMs of one test. It is generous, because it must hold on a busy machine
  * @property {number} group groups run one after another, in ascending order. Group 0 needs no build
  * @property {boolean} parallel whether its files may run beside each other and beside those of its group
- * @property {number} [shortGroup] in `npm test`, which checks no times, its files run in parallel with this group
- * @property {readonly import('./capabilities.mjs').CapabilityName[]} [needs] the capabilities that its tests may be tagged with
+ * @property {number} [shortGroup] in `npm test`, which checks no times, its files run in parallel with this
+ *   group
+ * @property {readonly import('./capabilities.mjs').CapabilityName[]} [needs] the capabilities that its tests
+ *   may be tagged with
  * @property {true} [shared] its files share processes, so that modules are loaded and compiled once
  * @property {string} [setup] a module that runs once, before the first file, instead of the build
- * @property {true} [campaign] it writes a report and runs as long as its script says, so no test command includes it
+ * @property {true} [campaign] it writes a report and runs as long as its script says, so no test command
+ *   includes it
  */
 
 const SECOND = 1_000;
 
 /**
- * In the full command, the tiers from `faults` on run one file at a time, because they have bounds on real time.
+ * In the full command, the tiers from `faults` on run one file at a time, because they have bounds on real
+ * time.
  * @type {readonly Tier[]}
  */
 export const TIERS = [

@@ -1,7 +1,8 @@
 /**
- * A process with candidates of an election, to be killed or paused (SIGSTOP): `node candidate-process.mjs URL ELECTION
- * COUNT TTL_MS`. Each elected candidate writes its token to the key that is named after the election until a write is
- * rejected, and then becomes a candidate again. Prints JSON lines to standard output:
+ * A process with candidates of an election, to be killed or paused (SIGSTOP):
+ * `node candidate-process.mjs URL ELECTION COUNT TTL_MS`. Each elected candidate writes its token to the key
+ * that is named after the election until a write is rejected, and then becomes a candidate again. Prints JSON
+ * lines to standard output:
  *
  *   {"led": 42}       the first write was acknowledged
  *   {"rejected": 42}   a write was too late: FENCED
@@ -22,7 +23,10 @@ async function stand() {
   }
 }
 
-/** Ignores `lost`, so that only the store prevents late writes. @param {import('quorate').LockHandle} leadership */
+/**
+ * Ignores `lost`, so that only the store prevents late writes.
+ * @param {import('quorate').LockHandle} leadership
+ */
 async function lead(leadership) {
   const { token } = leadership;
   for (let told = false; ; await pause(WRITE_EVERY_MS)) {

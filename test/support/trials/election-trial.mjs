@@ -1,6 +1,6 @@
 /**
- * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the next leader,
- * and checks that there are never two.
+ * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the
+ * next leader, and checks that there are never two.
  * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
  * @typedef {{ readonly token: number, readonly program: Program }} Leader
  * @typedef {{ readonly child: import('node:child_process').ChildProcess }} Program
@@ -44,9 +44,9 @@ export class ElectionTrial {
   }
 
   /**
-   * Kills or pauses the leader's process, and optionally the node that leads the cluster. Returns the time until
-   * another leader has written. When it resolves, all processes run again, and a paused leader's late write was
-   * rejected.
+   * Kills or pauses the leader's process, and optionally the node that leads the cluster. Returns the time
+   * until another leader has written. When it resolves, all processes run again, and a paused leader's late
+   * write was rejected.
    * @param {Fault} fault @param {boolean} withNode
    */
   async round(fault, withNode) {

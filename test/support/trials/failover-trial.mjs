@@ -1,6 +1,6 @@
 /**
- * Measures what clients notice when the leader ends, in one trial each for a crash and a graceful stop. After a trial
- * the node runs again and the cluster is complete.
+ * Measures what clients notice when the leader ends, in one trial each for a crash and a graceful stop. After
+ * a trial the node runs again and the cluster is complete.
  * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
  * @typedef {{ put(key: string, value: string): Promise<unknown> }} Writer
  */
@@ -12,7 +12,8 @@ const WRITES_AROUND = 200;
 const WAIT_TIMEOUT_MS = 20_000;
 
 /**
- * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began after it.
+ * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began
+ * after it.
  * @param {Cluster} cluster @param {Writer} db @returns {Promise<number>}
  */
 export async function killLeaderTrial(cluster, db) {
@@ -39,8 +40,8 @@ async function firstAcknowledged(db, deadline) {
 }
 
 /**
- * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time without
- * any acknowledgement, and every error.
+ * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time
+ * without any acknowledgement, and every error.
  * @param {Cluster} cluster @param {Writer} db
  * @returns {Promise<{ slowestWriteMs: number, longestGapMs: number, writes: number, errors: string[] }>}
  */

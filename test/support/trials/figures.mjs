@@ -29,7 +29,10 @@ export function spread(values) {
   return `${figure(median(values))} [${figure(Math.min(...values))}..${figure(Math.max(...values))}]`;
 }
 
-/** A Markdown table with aligned columns. @param {readonly (readonly string[])[]} rows the first one is the head */
+/**
+ * A Markdown table with aligned columns.
+ * @param {readonly (readonly string[])[]} rows the first one is the head
+ */
 export function table(rows) {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const line = (/** @type {readonly string[]} */ row) =>

@@ -1,14 +1,16 @@
 /**
- * Tests with bounds on real time, throughput or counts, such as leader changes. A healthy cluster misses such a bound now
- * and then, because the machine stalls or packets are lost at random. So one trial decides nothing.
+ * Tests with bounds on real time, throughput or counts, such as leader changes. A healthy cluster misses such
+ * a bound now and then, because the machine stalls or packets are lost at random. So one trial decides
+ * nothing.
  *
  * - An ordinary assertion (safety, progress) fails the test at once, in any trial. It is never tried again.
  * - `npm test` runs one trial, and only prints the bounds that it missed.
- * - Every other run repeats the trial. It passes as soon as more trials have met all their bounds than have missed one,
- *   and fails at the fifth trial that misses one. That is at most nine trials.
+ * - Every other run repeats the trial. It passes as soon as more trials have met all their bounds than have
+ *   missed one, and fails at the fifth trial that misses one. That is at most nine trials.
  *
- * If each trial misses independently with the chance p, and q = 1 - p, the test passes after k misses with the chance
- * C(k) p^k q^(k+1), where C = 1, 1, 2, 5, 14 are the Catalan numbers. The sum over k from 0 to 4 gives:
+ * If each trial misses independently with the chance p, and q = 1 - p, the test passes after k misses with
+ * the chance C(k) p^k q^(k+1), where C = 1, 1, 2, 5, 14 are the Catalan numbers. The sum over k from 0 to 4
+ * gives:
  *
  * | p    | the test fails      | mean trials |                                                       |
  * |------|---------------------|-------------|-------------------------------------------------------|
@@ -67,7 +69,10 @@ export async function missesOf(trial: (bound: Bound) => void | Promise<void>): P
   return misses;
 }
 
-/** Repeats a trial, which returns its misses, until the rule at the top of this file decides. Rejects if it fails. */
+/**
+ * Repeats a trial, which returns its misses, until the rule at the top of this file decides. Rejects if it
+ * fails.
+ */
 export async function evaluateTrials(trial: () => Promise<readonly string[]>): Promise<void> {
   const missed: string[] = [];
   let met = 0;

@@ -38,8 +38,8 @@ export async function provideEarlierBuild(version) {
 }
 
 /**
- * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of commits, a
- * copy of the repository may lack the tags, and the directory may move.
+ * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of
+ * commits, a copy of the repository may lack the tags, and the directory may move.
  * @param {string} version
  */
 async function commitOfRecording(version) {

@@ -1,4 +1,7 @@
-/** The tables that define the formats of the built package. Samples of data would not show that one has a new row. */
+/**
+ * The tables that define the formats of the built package. Samples of data would not show that one has a new
+ * row.
+ */
 
 /** @param {string} name */
 const built = async (name) => await import(new URL(`../../../dist/${name}.js`, import.meta.url).href);
@@ -25,7 +28,8 @@ export async function formatTables() {
 
 /**
  * Lists the path and type of each field of a valibot schema.
- * @typedef {{ type: string, entries?: Record<string, Schema>, wrapped?: Schema, item?: Schema, options?: Schema[] }} Schema
+ * @typedef {{ type: string, entries?: Record<string, Schema>, wrapped?: Schema, item?: Schema, options?:
+ *   Schema[] }} Schema
  * @param {Schema} schema @returns {string[]}
  */
 function fieldsOf({ type, entries, wrapped, item, options }, at = '') {

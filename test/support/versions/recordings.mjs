@@ -14,7 +14,10 @@ export function recordedVersions() {
   return readdirSync(RECORDINGS).filter((name) => /^\d+\.\d+$/u.test(name));
 }
 
-/** Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`. @param {string} dir */
+/**
+ * Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`.
+ * @param {string} dir
+ */
 export async function checksumsOf(dir) {
   let lines = '';
   for (const name of (await readdir(dir)).toSorted()) {

@@ -1,4 +1,7 @@
-/** Measures how much watches slow down writes. The same load runs alternately with and without them on one cluster. */
+/**
+ * Measures how much watches slow down writes. The same load runs alternately with and without them on one
+ * cluster.
+ */
 
 import type { Cluster, Database } from '../cluster.ts';
 import { median } from '../trials/figures.mjs';

@@ -2,7 +2,8 @@ import type { RevisionEvents, WatchHistory } from '../../../src/sim/invariants/s
 import { findWatchMismatch } from '../../../src/sim/invariants/service/watches.ts';
 
 /**
- * Returns one sentence for each event that was wrong, repeated, late or missing. If there is none, all were correct.
+ * Returns one sentence for each event that was wrong, repeated, late or missing. If there is none, all were
+ * correct.
  */
 export function watchMismatches(
   histories: readonly WatchHistory[],

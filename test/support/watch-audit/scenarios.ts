@@ -16,7 +16,9 @@ export interface Outcome {
   readonly figures: Readonly<Record<string, number>>;
 }
 
-/** A few dozen of these exceed the amount that a watch may have received without its loop taking it (1 MiB). */
+/**
+ * A few dozen of these exceed the amount that a watch may have received without its loop taking it (1 MiB).
+ */
 const LARGE_BYTES = 64 * 1024;
 const WAIT_TIMEOUT_MS = 240_000;
 const LANES = 8;
@@ -55,7 +57,10 @@ export async function servingNodesFail(cluster: Cluster, rounds: number): Promis
   return await verifyWatches(watches, writers, figures);
 }
 
-/** Pauses a watch during many writes and resumes it. Then does that again, and trims the history in the meantime. */
+/**
+ * Pauses a watch during many writes and resumes it. Then does that again, and trims the history in the
+ * meantime.
+ */
 export async function farBehind(cluster: Cluster, mib: number): Promise<Outcome> {
   const db = await cluster.connect();
   const late = new RecordingWatcher(db, 'who was late', { prefix: '', from: 2, previous: true });

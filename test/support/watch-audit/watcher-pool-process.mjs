@@ -1,10 +1,10 @@
 /**
- * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost does not
- * delay the test. `node watcher-pool-process.mjs HOST:PORT CONNECTIONS WATCHES-EACH FROM`
+ * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost
+ * does not delay the test. `node watcher-pool-process.mjs HOST:PORT CONNECTIONS WATCHES-EACH FROM`
  *
- * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with the events
- * since the last one: `{"heard":[[key, revision, at], …],"ended":[why, …]}`. `at` is in milliseconds since 1970,
- * measured with the monotonic clock.
+ * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with
+ * the events since the last one: `{"heard":[[key, revision, at], …],"ended":[why, …]}`. `at` is in
+ * milliseconds since 1970, measured with the monotonic clock.
  */
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
@@ -31,7 +31,10 @@ const HOW = /** @type {const} */ ({
 const LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 const DIALS_AT_A_TIME = 50;
 const RETRY_MS = 500;
-/** A node closes a connection that has sent nothing for 30 s, and a busy machine needs longer to open all of them. */
+/**
+ * A node closes a connection that has sent nothing for 30 s, and a busy machine needs longer to open all of
+ * them.
+ */
 const PING_MS = 15_000;
 
 /** @type {[string, number, number][]} */

@@ -1,7 +1,7 @@
 /**
- * Writers that know their own effects. Each has its own keys and writes sequentially in a session, so each write takes
- * effect once and its response contains the revision. Together they know what each revision has changed, without asking
- * the nodes that serve the watches.
+ * Writers that know their own effects. Each has its own keys and writes sequentially in a session, so each
+ * write takes effect once and its response contains the revision. Together they know what each revision has
+ * changed, without asking the nodes that serve the watches.
  */
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { RevisionEvents } from '../../../src/sim/invariants/service/watches.ts';
@@ -44,7 +44,10 @@ export class Writers {
     return this.#made.length;
   }
 
-  /** Returns what the writers have changed, by revision. @throws if another client has written in the meantime */
+  /**
+   * Returns what the writers have changed, by revision.
+   * @throws if another client has written in the meantime
+   */
   async stop(): Promise<readonly RevisionEvents[]> {
     this.#isOver = true;
     await this.#lanes;

@@ -1,6 +1,6 @@
 /**
- * The measured figures that README.md quotes. Each stands in one page of docs, with its date and its method. This file
- * reads it there, and has the words around it in the README.
+ * The measured figures that README.md quotes. Each stands in one page of docs, with its date and its method.
+ * This file reads it there, and has the words around it in the README.
  */
 import { readText } from '../../tidy/repository.ts';
 

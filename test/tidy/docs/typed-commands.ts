@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import type { SourceFile } from '../../tidy/repository.ts';
 
 /**
- * Matches `quorate` as the program of a command line, and its arguments up to a comment, an operator of the shell, or
- * the `--` before another program.
+ * Matches `quorate` as the program of a command line, and its arguments up to a comment, an operator of the
+ * shell, or the `--` before another program.
  */
 const CALL =
   /(?:^\s*|[$]\(|[;|&] |\b(?:until|do|exec|npx --no) |['=/])quorate ([a-z].*?)(?=$|\s(?:#|--\s|\d?>)|[;|&<)]|[$]\()/gu;

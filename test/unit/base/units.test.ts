@@ -1,4 +1,6 @@
-/** Checks that every flag, variable, setting and HTTP parameter uses the same grammar for durations and sizes. */
+/**
+ * Checks that every flag, variable, setting and HTTP parameter uses the same grammar for durations and sizes.
+ */
 import type { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 
 import { findLostKeys } from '../../../src/cli/key-files/lost-keys.ts';
 
-/** Each row is the name of a key, its create and modification revisions in the directory, and its revision in the cluster. */
+/**
+ * Each row is the name of a key, its create and modification revisions in the directory, and its revision in
+ * the cluster.
+ */
 const KEYS = [
   ['a: untouched', [2, 2], 2],
   ['b: created', [11, 11], null],

@@ -108,7 +108,8 @@ describe.each([
         await expect(keys.put('k', { list: [0, value] })).rejects.toThrow('at value.list.1');
         expect(await keys.get('k')).toBeUndefined();
       } else if (name.includes('schema') && outcome !== SAME && outcome !== '{}') {
-        // A schema promises the type of its output, so a conversion is an error. Both cases of `{}` lose no data.
+        // A schema promises the type of its output, so a conversion is an error. Both cases of `{}` lose no
+        // data.
         await expect(keys.put('k', value)).rejects.toThrow('would not read back unchanged');
       } else {
         await keys.put('k', value);

@@ -149,7 +149,10 @@ export class EngineFixture {
     this.drain();
   }
 
-  /** Answers the read with which the client checks the revision after an outage. It must be the only request sent. */
+  /**
+   * Answers the read with which the client checks the revision after an outage. It must be the only request
+   * sent.
+   */
   answerRevisionRead(address: string, revision: number): void {
     const sent = this.sentTo(address);
     const [, id] = /^read (\d+)$/.exec(sent.join()) ?? [];
@@ -213,7 +216,9 @@ export class EngineFixture {
     this.#sent = new Map();
   }
 
-  /** Returns `ok`, or the code and the outcome of the failure. Returns undefined while the request is open. */
+  /**
+   * Returns `ok`, or the code and the outcome of the failure. Returns undefined while the request is open.
+   */
   result(id: number): string | undefined {
     const settlement = this.settled.get(id);
     if (settlement === undefined) return undefined;

@@ -31,7 +31,10 @@ interface Node {
   requests: number;
 }
 
-/** A client and three nodes at a distance. The leader n1 is at a:1. The nodes answer everything except reads and writes. */
+/**
+ * A client and three nodes at a distance. The leader n1 is at a:1. The nodes answer everything except reads
+ * and writes.
+ */
 class Sites {
   readonly fixture: EngineFixture;
   readonly a: Node;
@@ -116,7 +119,9 @@ class Sites {
     return [...this.#nodes.values()].map(({ requests }) => requests);
   }
 
-  /** Opens watches whose nodes may stay silent for a long time, and returns a function that names their nodes. */
+  /**
+   * Opens watches whose nodes may stay silent for a long time, and returns a function that names their nodes.
+   */
   watch(count = 1, terms: Partial<WatchParams> = {}): () => string {
     const { fixture } = this;
     const ids = Array.from({ length: count }, () => fixture.watch({ progressMs: 60_000, ...terms }));

@@ -8,7 +8,10 @@ const ALL = ['a:1', 'b:1', 'c:1'];
 const FOLLOWERS = ['b:1', 'c:1'];
 const STEP_MS = 50;
 
-/** Advances the time while the `responsive` nodes answer pings and send nothing else. Returns the pings of each node. */
+/**
+ * Advances the time while the `responsive` nodes answer pings and send nothing else. Returns the pings of
+ * each node.
+ */
 function countPings(fixture: EngineFixture, forMs: number, responsive = ALL): readonly number[] {
   const pinged: string[] = [];
   for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += STEP_MS) {

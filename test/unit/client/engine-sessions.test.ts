@@ -162,8 +162,8 @@ describe('a client that is rejected a session because its principal has too many
     written(id, { type: 'failure', revision: 2, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
 
   /**
-   * The write that caused the request for a session is sent without one. Returns its number and that of the next
-   * request.
+   * The write that caused the request for a session is sent without one. Returns its number and that of the
+   * next request.
    */
   function withoutSession(): { readonly fixture: EngineFixture; readonly first: number } {
     const fixture = EngineFixture.threeNodes({ sessions: true });
@@ -424,7 +424,8 @@ describe('a write in a session', () => {
     fixture.receive('b:1', expired(id));
     fixture.receive('c:1', expired(id));
     const settlement = fixture.settled.get(id);
-    // The engine passes on the state machine's error, and the SDK turns it into an error with the outcome `unknown`.
+    // The engine passes on the state machine's error, and the SDK turns it into an error with the outcome
+    // `unknown`.
     expect(settlement).toMatchObject({
       ok: true,
       response: { response: { failure: { code: 'SESSION_EXPIRED' } } },

@@ -1,4 +1,7 @@
-/** Counts how often a request is checked: the cost of a turn must not depend on the number of waiting requests. */
+/**
+ * Counts how often a request is checked: the cost of a turn must not depend on the number of waiting
+ * requests.
+ */
 import { expect, test, vi } from 'vitest';
 
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';

@@ -101,8 +101,8 @@ test('filling a cache uses its own timeoutMs, not the one of the connection', as
   const responses: (() => void)[] = [];
   store.scheduleReadResponse = (response) => void responses.push(response);
   const filling = db.cache({ prefix: '' }, { timeoutMs: 5_000 });
-  // This request begins later. When it times out, the connection's timeout has also passed for the cache, which has a
-  // longer one.
+  // This request begins later. When it times out, the connection's timeout has also passed for the cache,
+  // which has a longer one.
   await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
   store.scheduleReadResponse = (response) => response();
   for (const response of responses) response();

@@ -8,7 +8,9 @@ const WAIT_TIMEOUT_MS = 1_000;
 const TICK_MS = 10;
 const ANSWERED_A_TICK = 20;
 
-/** Clients with this number of requests per tick. The leader answers as many as it can, in order of arrival. */
+/**
+ * Clients with this number of requests per tick. The leader answers as many as it can, in order of arrival.
+ */
 function busyCallers(
   fixture: EngineFixture,
   asked: number,

@@ -18,8 +18,8 @@ async function failureOf(call: Promise<unknown>): Promise<QuorateError> {
 }
 
 /**
- * Sends a write whose response is lost, and aborts it after it was applied. A time limit could end the call before
- * the write is sent. From then on, all responses to such writes are lost.
+ * Sends a write whose response is lost, and aborts it after it was applied. A time limit could end the call
+ * before the write is sent. From then on, all responses to such writes are lost.
  */
 async function unheardOf(
   store: StoreNode,

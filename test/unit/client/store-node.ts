@@ -18,8 +18,8 @@ import { serveWatches } from '../server/loop/watches/watcher.ts';
 import { failedResponse, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 
 /**
- * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time advances
- * only when a test sets it.
+ * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time
+ * advances only when a test sets it.
  */
 export class StoreNode implements AsyncDisposable {
   readonly node: ScriptedNode;

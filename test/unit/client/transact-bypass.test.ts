@@ -18,7 +18,10 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-/** Returns a promise, and a function that resolves it with the outcome of a write in the context of its caller. */
+/**
+ * Returns a promise, and a function that resolves it with the outcome of a write in the context of its
+ * caller.
+ */
 function probeWrite(db: Db): { readonly written: Promise<unknown>; readonly write: () => void } {
   let write: () => void;
   const written = new Promise((resolve) => {
@@ -140,7 +143,10 @@ test('locks, elections, semaphores, watches and the reads of queues work inside 
   });
 });
 
-/** Each starts background work that calls `listener`, and resolves when that work has finished or needs no cleanup. */
+/**
+ * Each starts background work that calls `listener`, and resolves when that work has finished or needs no
+ * cleanup.
+ */
 const BACKGROUND: Readonly<
   Record<string, (db: Db, listener: () => void, store: StoreNode) => Promise<unknown>>
 > = {

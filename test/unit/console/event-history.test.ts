@@ -35,7 +35,9 @@ test('a failover that several nodes report is shown once, with the newest event 
   ]);
 });
 
-/** Returns the list, oldest first, for reports of the form [node, time, event, leader, term, leaderlessMs]. */
+/**
+ * Returns the list, oldest first, for reports of the form [node, time, event, leader, term, leaderlessMs].
+ */
 function listed(
   ...reports: readonly (readonly [string, number, string, string, number, number?])[]
 ): string[] {

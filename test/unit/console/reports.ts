@@ -7,8 +7,8 @@ import { knownStatus } from '../../support/known-status.ts';
 const IDS = ['n1', 'n2', 'n3'];
 
 /**
- * Returns the report of a healthy node with n1 as the leader, with these changes. It is connected with all nodes
- * except `without`.
+ * Returns the report of a healthy node with n1 as the leader, with these changes. It is connected with all
+ * nodes except `without`.
  */
 export function reportOf(
   id: string,

@@ -10,7 +10,9 @@ const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 /** A DATA frame without data. */
 const FRAME = Buffer.alloc(9);
 
-/** Returns a socket that has received the preface, and the number of frames in each piece that it passes on. */
+/**
+ * Returns a socket that has received the preface, and the number of frames in each piece that it passes on.
+ */
 async function throttled(remainingUs: () => number): Promise<{
   readonly paced: ThrottledSocket;
   readonly receive: (frames: number) => void;

@@ -105,7 +105,8 @@ test('new connections wait while the link is blocked, and one that the client ab
   await once(impatient.socket, 'connect');
   await waitFor('both knocked', () => (back.counters.stoppedBytes > 40 ? true : undefined));
   impatient.socket.destroy();
-  // The proxy reads that in the next turn of the event loop. This turn may have processed its sockets already.
+  // The proxy reads that in the next turn of the event loop. This turn may have processed its sockets
+  // already.
   await turnOfLoop();
   await turnOfLoop();
   expect(accepted).toEqual([]);

@@ -20,7 +20,10 @@ interface Situation {
   readonly only?: Readonly<Record<string, Change>>;
 }
 
-/** Each letter of `layout` is a node in that zone, from n1 on. A capital one is a voter, a small one a replica. */
+/**
+ * Each letter of `layout` is a node in that zone, from n1 on. A capital one is a voter, a small one a
+ * replica.
+ */
 function sitesOf(layout: string, situation: Situation = {}): ClusterReport {
   const { gone = [], cut = [], leader = 'n1', all = {}, only = {} } = situation;
   const members = layout.split('').map((letter, index) => ({

@@ -1,7 +1,7 @@
 /**
- * Sends every operation and query that a restricted user may send, with each combination of some values for its fields.
- * The names and values that the user may not read contain a marker, which no response may have. All protocols build
- * their responses from these.
+ * Sends every operation and query that a restricted user may send, with each combination of some values for
+ * its fields. The names and values that the user may not read contain a marker, which no response may have.
+ * All protocols build their responses from these.
  */
 import { expect, test } from 'vitest';
 

@@ -195,7 +195,8 @@ test('looking up the revision at a given time never returns a revision that was 
   const store = new Store();
   for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
   const { history: info } = store.machine;
-  // Second s creates revision s + 2. One revision is sampled every ten seconds, and the last one is always known.
+  // Second s creates revision s + 2. One revision is sampled every ten seconds, and the last one is always
+  // known.
   expect([-1, 0, 9_999, 10_000, 55_000, 100_000].map((timeMs) => info.revisionAt(timeMs))).toEqual([
     0, 1, 11, 11, 51, 102,
   ]);

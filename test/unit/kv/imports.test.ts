@@ -23,7 +23,10 @@ function record(key: string, modRevision: number, lease = 0n): KvRecord {
   };
 }
 
-/** Returns a store with an import that has sent the lease 5 and the keys `a` and `b`, and all operations so far. */
+/**
+ * Returns a store with an import that has sent the lease 5 and the keys `a` and `b`, and all operations so
+ * far.
+ */
 async function importing(store = new Store(), id = 1n) {
   const sent: Operation[] = [];
   const writer = new ImportWriter(id, async (operation) => {

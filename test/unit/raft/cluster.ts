@@ -14,13 +14,14 @@ import { type Fixture, FixtureNode } from './fixture-node.ts';
 import { SafetyChecker } from './safety-checker.ts';
 
 /**
- * A few nodes with manual time. Disks and messages only make progress on command, and every event is recorded as text.
- * A message that repeats the one before it is not recorded again.
+ * A few nodes with manual time. Disks and messages only make progress on command, and every event is recorded
+ * as text. A message that repeats the one before it is not recorded again.
  *
- * `settle` lets disks and the network work until nothing changes, without advancing the time. `run` advances the time
- * and settles at each wake-up.
+ * `settle` lets disks and the network work until nothing changes, without advancing the time. `run` advances
+ * the time and settles at each wake-up.
  *
- * Any method that steps a node throws `InvariantViolation` if the step violates a safety property (safety-checker.ts).
+ * Any method that steps a node throws `InvariantViolation` if the step violates a safety property
+ * (safety-checker.ts).
  */
 export class Cluster implements Fixture {
   readonly #nodes = new Map<string, FixtureNode>();
@@ -46,8 +47,8 @@ export class Cluster implements Fixture {
   }
 
   /**
-   * Call this before `start`. Puts entries of these terms on the disk, with the last term as the current one and no
-   * vote.
+   * Call this before `start`. Puts entries of these terms on the disk, with the last term as the current one
+   * and no vote.
    */
   preload(name: string, ...terms: readonly number[]): void {
     const { disk } = this.#node(name);
@@ -131,7 +132,8 @@ export class Cluster implements Fixture {
   }
 
   /**
-   * Removes matching messages that are in transit, so that the test can deliver them in any order and repeatedly.
+   * Removes matching messages that are in transit, so that the test can deliver them in any order and
+   * repeatedly.
    */
   intercept(matches: (message: Message) => boolean): readonly Message[] {
     const taken = this.#inTransit.filter(matches);
@@ -139,7 +141,10 @@ export class Cluster implements Fixture {
     return taken;
   }
 
-  /** Runs for `forMs` without delivering messages of this type to the node. Returns the first, and drops the others. */
+  /**
+   * Runs for `forMs` without delivering messages of this type to the node. Returns the first, and drops the
+   * others.
+   */
   capture<T extends Message['type']>(type: T, to: string, forMs = 0): Extract<Message, { type: T }> {
     const matches = (message: Message): message is Extract<Message, { type: T }> =>
       message.type === type && message.to === to;

@@ -4,8 +4,8 @@ import { nodeId } from '../../property/raft/ids.ts';
 import { bytes, Cluster } from './cluster.ts';
 
 /**
- * Raft Figure 8. Entries that a majority holds from an earlier term are not committed by counting; they commit with
- * the no-op of the leader's own term, or not at all.
+ * Raft Figure 8. Entries that a majority holds from an earlier term are not committed by counting; they
+ * commit with the no-op of the leader's own term, or not at all.
  */
 test('entries of an earlier term commit only with the no-op of the leader (Raft §5.4.2)', () => {
   const cluster = new Cluster('ABC').start();

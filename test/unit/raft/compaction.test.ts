@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { Cluster } from './cluster.ts';
 
 /**
- * A is the leader. C has 1@1 and was disconnected after that. A and B have five more entries and are compacted up
- * to 5.
+ * A is the leader. C has 1@1 and was disconnected after that. A and B have five more entries and are
+ * compacted up to 5.
  */
 function lagging(): Cluster {
   const cluster = new Cluster('ABC').start();
@@ -264,8 +264,8 @@ test('a follower whose log conflicts within the compacted entries is repaired wi
 });
 
 /**
- * A leads with 1@1 2@1 3@1 4@3 and its no-op, trimmed up to 3. Then it is connected again with C, whose log has these
- * terms.
+ * A leads with 1@1 2@1 3@1 4@3 and its no-op, trimmed up to 3. Then it is connected again with C, whose log
+ * has these terms.
  */
 function parting(terms: readonly number[]): Cluster {
   const cluster = new Cluster('ABC');

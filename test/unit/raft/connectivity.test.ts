@@ -10,7 +10,8 @@ const SETTLED_MS = 4 * E_MS;
 const STABLE_MS = 10 * E_MS;
 
 /**
- * When the links become `graph`, `leader` is the leader, and all nodes except those in `behind` have its entries.
+ * When the links become `graph`, `leader` is the leader, and all nodes except those in `behind` have its
+ * entries.
  */
 function settleInto(names: string, graph: Links, leader: string, behind: string): Cluster {
   const cluster = new Cluster(names).start();

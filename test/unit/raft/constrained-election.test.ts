@@ -201,8 +201,8 @@ test('if all voters have compacted what the only possible candidate lacks, no le
 });
 
 /**
- * A has 1@1 and is the only node that reaches a quorum. The others also have 2@2 and 3@2, and some logs begin after
- * 2@2.
+ * A has 1@1 and is the only node that reaches a quorum. The others also have 2@2 and 3@2, and some logs begin
+ * after 2@2.
  */
 function compacted(names: string): Cluster {
   const cluster = new Cluster('ABCDE');
@@ -250,7 +250,10 @@ test('in a normal failover, the node with the newer log wins and no node fetches
   expect(cluster.status('C').role).toBe('leader');
 });
 
-/** Returns a cluster in which only A reaches a quorum. It pulls from B at 600 ms. The arrays are the terms of the logs. */
+/**
+ * Returns a cluster in which only A reaches a quorum. It pulls from B at 600 ms. The arrays are the terms of
+ * the logs.
+ */
 function constrained(
   own: readonly number[],
   others: readonly number[],

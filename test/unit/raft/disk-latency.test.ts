@@ -1,6 +1,6 @@
 /**
- * Elections with syncs that take about as long as an election timeout. No node may start an election while a vote is
- * being written.
+ * Elections with syncs that take about as long as an election timeout. No node may start an election while a
+ * vote is being written.
  */
 import { describe, expect, test } from 'vitest';
 

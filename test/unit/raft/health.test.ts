@@ -14,7 +14,10 @@ function startCluster(warnings: string[] = []): Cluster {
   return cluster;
 }
 
-/** Writes to A continuously. Each listed disk completes one write per given latency, and is fast again afterwards. */
+/**
+ * Writes to A continuously. Each listed disk completes one write per given latency, and is fast again
+ * afterwards.
+ */
 function runLoad(cluster: Cluster, forMs: number, latenciesMs: Readonly<Record<string, number>> = {}): void {
   cluster.stallDisk(...Object.keys(latenciesMs));
   for (let ms = TICK_MS; ms <= forMs; ms += TICK_MS) {

@@ -8,7 +8,10 @@ const NODES = 'ABCDEFG';
 const BEFORE = members('ABC', '', 'DEFG');
 const JOINT = members('ADE', 'ABC', 'FG');
 
-/** Checks that A decides with a majority of both halves, and not with one half, even if the learners respond too. */
+/**
+ * Checks that A decides with a majority of both halves, and not with one half, even if the learners respond
+ * too.
+ */
 function expectJointQuorum(decidesWith: (responders: string) => boolean): void {
   expect(['BC', 'DE', 'BCFG', 'DEFG', 'BD', 'CE'].filter(decidesWith)).toEqual(['BD', 'CE']);
 }
@@ -23,7 +26,10 @@ function leaderless(): Cluster {
   return cluster;
 }
 
-/** Returns a cluster whose leader A has just appended the joint membership, and hears only from the responders. */
+/**
+ * Returns a cluster whose leader A has just appended the joint membership, and hears only from the
+ * responders.
+ */
 function changing(responders: string): Cluster {
   const cluster = new Cluster(NODES, {}, BEFORE).start();
   cluster.run(300);

@@ -1,4 +1,6 @@
-/** A process that was paused handles its own timer first, and then the messages that arrived in the meantime. */
+/**
+ * A process that was paused handles its own timer first, and then the messages that arrived in the meantime.
+ */
 import { expect, test } from 'vitest';
 
 import { Cluster } from './cluster.ts';

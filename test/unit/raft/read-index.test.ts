@@ -41,9 +41,9 @@ test('a confirmation of leadership for the newest read also releases all earlier
 });
 
 /**
- * etcd#20418: there were stale reads in production, because a retried read reused its context, and late responses to
- * the first round confirmed the second one. Here the leader numbers its barriers, and an old answer contains an old
- * number.
+ * etcd#20418: there were stale reads in production, because a retried read reused its context, and late
+ * responses to the first round confirmed the second one. Here the leader numbers its barriers, and an old
+ * answer contains an old number.
  */
 test('a late heartbeat response for the first attempt of a read does not confirm its retry', () => {
   const cluster = new Cluster('ABC').start();
@@ -140,8 +140,9 @@ test('a follower refers readers to the leader, and a single voter responds immed
 });
 
 /**
- * Found by the property test. From term 3, B answers a late append of A's term 1, and A now leads term 3. If that
- * answer contained the barrier of term 1, A would mistake it for one of term 3, which no node has confirmed.
+ * Found by the property test. From term 3, B answers a late append of A's term 1, and A now leads term 3. If
+ * that answer contained the barrier of term 1, A would mistake it for one of term 3, which no node has
+ * confirmed.
  */
 test('a response to an append of an earlier term does not confirm a read in the current term', () => {
   const cluster = new Cluster('ABC').start();

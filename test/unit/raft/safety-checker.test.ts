@@ -1,4 +1,7 @@
-/** Shows that the test cluster detects a violation of each property of Figure 3, caused by forged messages or disks. */
+/**
+ * Shows that the test cluster detects a violation of each property of Figure 3, caused by forged messages or
+ * disks.
+ */
 import { expect, test } from 'vitest';
 
 import { nodeId } from '../../property/raft/ids.ts';

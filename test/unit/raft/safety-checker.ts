@@ -9,9 +9,9 @@ import { LogMatching } from '../../../src/sim/invariants/raft/log-matching.ts';
 import { StateMachineSafety } from '../../../src/sim/invariants/raft/state-machine-safety.ts';
 
 /**
- * Checks the five safety properties of the Raft paper's Figure 3 across the nodes of a cluster, with the simulator's
- * invariants. Also checks that a message promises only durable state, because a violation of that rule breaks the five
- * properties only after a crash at the right moment.
+ * Checks the five safety properties of the Raft paper's Figure 3 across the nodes of a cluster, with the
+ * simulator's invariants. Also checks that a message promises only durable state, because a violation of that
+ * rule breaks the five properties only after a crash at the right moment.
  */
 export class SafetyChecker {
   readonly #model = createClusterModel();
@@ -31,7 +31,10 @@ export class SafetyChecker {
     ];
   }
 
-  /** Checks the log that a node starts with. `entries` are those after `recovered.base`. @throws InvariantViolation */
+  /**
+   * Checks the log that a node starts with. `entries` are those after `recovered.base`.
+   * @throws InvariantViolation
+   */
   observeStart(node: MemberId, recovered: DurableState, entries: readonly Entry[], nowMs: number): void {
     const compacted = this.#applied.slice(0, recovered.base.index);
     this.observe({ type: 'started', node, recovered, entries: [...compacted, ...entries] }, nowMs);

@@ -4,12 +4,12 @@ import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 
 /**
- * If B requested votes before its own term and vote were durable, it could lead term 2 twice: once before a crash and
- * once after it, with two different entries at 3@2. C would keep x and the others y, with the same index and term, and
- * no later check would notice.
+ * If B requested votes before its own term and vote were durable, it could lead term 2 twice: once before a
+ * crash and once after it, with two different entries at 3@2. C would keep x and the others y, with the same
+ * index and term, and no later check would notice.
  *
- * A pre-vote usually prevents this, because a voter rejects one for a term in which it has voted. A transfer of
- * leadership has no pre-vote.
+ * A pre-vote usually prevents this, because a voter rejects one for a term in which it has voted. A transfer
+ * of leadership has no pre-vote.
  */
 test('a candidate requests votes only when its own vote is durable, so it never leads one term twice', () => {
   const cluster = new Cluster('ABCDE').start();

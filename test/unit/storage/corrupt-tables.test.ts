@@ -29,7 +29,10 @@ import type { QuorateError } from '../../../src/wire/errors.ts';
 import { openDirectory, openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, commands, writeToLog } from './log-calls.ts';
 
-/** A log of a cluster with this number of nodes. Part of it is in a table with corrupt filters, which no node needs. */
+/**
+ * A log of a cluster with this number of nodes. Part of it is in a table with corrupt filters, which no node
+ * needs.
+ */
 async function corruptDirectory(nodes: number): Promise<string> {
   const dir = await temporaryDirectory();
   for (const first of [1, 11]) {

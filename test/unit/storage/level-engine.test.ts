@@ -7,7 +7,9 @@ import { rejection, temporaryDirectory } from './fixtures.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** The second opening moves the record from LevelDB's log to a table, which the third one has not read yet. */
+/**
+ * The second opening moves the record from LevelDB's log to a table, which the third one has not read yet.
+ */
 async function engineWithTable(): Promise<{ engine: LevelEngine; tables: readonly string[] }> {
   const dir = await temporaryDirectory();
   const first = await openLevelEngine(dir, { createIfMissing: true });

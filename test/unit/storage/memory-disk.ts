@@ -17,8 +17,8 @@ interface Pending {
 }
 
 /**
- * A disk in memory with its durable data and its pending operations. The test decides when each operation ends, and
- * what a crash does to the pending ones.
+ * A disk in memory with its durable data and its pending operations. The test decides when each operation
+ * ends, and what a crash does to the pending ones.
  */
 export class MemoryDisk {
   readonly records = new Map<string, EngineRecord>();

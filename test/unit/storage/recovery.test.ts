@@ -17,7 +17,8 @@ import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, INCARNATION, openOn } from './memory-log.ts';
 
 /**
- * Returns a log with the blocks 1 to 10, 11 to 20 and 21 to 30, all durable. If it was closed, the watermark is at
+ * Returns a log with the blocks 1 to 10, 11 to 20 and 21 to 30, all durable. If it was closed, the watermark
+ * is at
  * 30. Otherwise nothing happened after each batch, and the watermark is at 20.
  */
 async function threeBlocks({ closed }: { readonly closed: boolean }): Promise<MemoryDisk> {

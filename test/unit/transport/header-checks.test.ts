@@ -34,8 +34,8 @@ test.each([
   [{ origin: 'http://127.0.0.1:7400' }, 403],
   [{ origin: 'null' }, 403],
   [{ 'sec-websocket-origin': 'https://evil.example.org' }, 403],
-  // Requests without an origin: an image or a script of another page, a followed link, and the resources of the
-  // console.
+  // Requests without an origin: an image or a script of another page, a followed link, and the resources of
+  // the console.
   [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'image' }, 403],
   [{ 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'script' }, 403],
   [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }, null],

@@ -246,7 +246,10 @@ test.each([
 
 const CHUNKED = 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n';
 
-/** Whether Node.js joins the chunks of one read, as 26.15 does. The listener then sees no small ones to reject. */
+/**
+ * Whether Node.js joins the chunks of one read, as 26.15 does. The listener then sees no small ones to
+ * reject.
+ */
 async function nodeJoinsChunks(): Promise<boolean> {
   const connection = new PassThrough();
   const bytes = await new Promise<number>((resolve) => {

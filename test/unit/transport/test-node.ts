@@ -147,8 +147,8 @@ export async function until(what: string, holds: () => boolean): Promise<void> {
 }
 
 /**
- * Waits until all data in transit has arrived. Loopback has no delay: data passes one socket per turn, and no path
- * here has more than ten.
+ * Waits until all data in transit has arrived. Loopback has no delay: data passes one socket per turn, and no
+ * path here has more than ten.
  */
 export async function drainSockets(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await nextTurn();

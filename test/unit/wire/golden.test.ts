@@ -8,9 +8,9 @@ import { FRAMES, OPERATION_FORMATS } from './formats.ts';
 import { OPERATIONS } from './samples.ts';
 
 /**
- * The bytes of version 1, which must never change. If this test fails, a format has changed: nodes and clients of
- * different releases would misread each other, or a node its own log. Give the change a new version, and add its
- * bytes beside these.
+ * The bytes of version 1, which must never change. If this test fails, a format has changed: nodes and
+ * clients of different releases would misread each other, or a node its own log. Give the change a new
+ * version, and add its bytes beside these.
  */
 const GOLDEN: Readonly<Record<string, string>> = JSON.parse(
   readFileSync(new URL('golden-v1.json', import.meta.url), 'utf8'),

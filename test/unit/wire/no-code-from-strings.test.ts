@@ -53,7 +53,8 @@ it('the codecs use nothing of Node.js and no package except msgpackr, and contai
   for (const { text } of outputFiles) {
     expect(text).not.toMatch(/\bnew Function\b|\beval\(|\brequire\(["']/u);
   }
-  // Only the encoder of msgpackr is used. Its decoder may generate code for records, which frames do not contain.
+  // Only the encoder of msgpackr is used. Its decoder may generate code for records, which frames do not
+  // contain.
   const imports = Object.values(metafile.outputs).flatMap((output) =>
     output.imports.map((each) => each.path),
   );

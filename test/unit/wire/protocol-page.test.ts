@@ -21,7 +21,9 @@ function tuplesBelow(heading: string): readonly string[] {
   );
 }
 
-/** Returns the same for a sample. Its fields have the order of the type's fields, which is that of the tuple. */
+/**
+ * Returns the same for a sample. Its fields have the order of the type's fields, which is that of the tuple.
+ */
 function tupleOf(sample: unknown, bytes: Uint8Array): string {
   const frame = unpackFrame(bytes, LIMITS);
   const tuple = frame.ok ? frame.value[0] : null;

@@ -1,4 +1,7 @@
-/** Pins the encoding that is derived from ops/queries.ts: reordering the fields of a row would break existing clients. */
+/**
+ * Pins the encoding that is derived from ops/queries.ts: reordering the fields of a row would break existing
+ * clients.
+ */
 import { expect, test } from 'vitest';
 
 import type { MetadataQuery, MetadataResult, QueryName } from '../../../src/ops/queries.ts';

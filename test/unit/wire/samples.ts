@@ -1,4 +1,7 @@
-/** One message of each kind, with a different value in each field. The types ensure that the lists are complete. */
+/**
+ * One message of each kind, with a different value in each field. The types ensure that the lists are
+ * complete.
+ */
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import { HEALTHY } from '../../../src/raft/contract/message.ts';

@@ -1,6 +1,7 @@
 /**
- * Records when the client's queue has moved. For a waiting request, only the responses to requests that were submitted
- * before its wait count. Otherwise a stream of local reads would keep a write waiting through an outage.
+ * Records when the client's queue has moved. For a waiting request, only the responses to requests that were
+ * submitted before its wait count. Otherwise a stream of local reads would keep a write waiting through an
+ * outage.
  */
 import type { Millis } from '../../../base/clock.ts';
 

@@ -3,29 +3,30 @@ import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import { maxQueueWaitMs } from '../rules/timeouts-and-limits.ts';
 
 /**
- * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the
- * queue. The rate is measured only while requests are both waiting and leaving. If none are leaving, the cause is
- * probably a missing leader rather than overload, so the estimate uses a fixed high rate instead.
+ * Estimates how long a new request would wait in the client's send queue, from the rate at which requests
+ * leave the queue. The rate is measured only while requests are both waiting and leaving. If none are
+ * leaving, the cause is probably a missing leader rather than overload, so the estimate uses a fixed high
+ * rate instead.
  */
 
 /**
- * The assumed rate at which requests leave the send queue, per millisecond, while no measurement is available. It is
- * typical of a cluster on fast machines.
+ * The assumed rate at which requests leave the send queue, per millisecond, while no measurement is
+ * available. It is typical of a cluster on fast machines.
  */
 const DEFAULT_DEQUEUES_PER_MS = 8;
 /** An assumed rate rejects only requests whose timeout is shorter than the default. */
 const MAX_ASSUMED_WAIT_MS = maxQueueWaitMs(DEFAULT_TIMEOUT_MS);
 /**
- * The measured rate at which requests leave the queue is used only if it covers at least this many milliseconds and
- * `MIN_SAMPLE_REQUESTS` requests. A smaller sample is mostly noise.
+ * The measured rate at which requests leave the queue is used only if it covers at least this many
+ * milliseconds and `MIN_SAMPLE_REQUESTS` requests. A smaller sample is mostly noise.
  */
 const MIN_SAMPLE_MS = 100;
 const MIN_SAMPLE_REQUESTS = 64;
 /** If no request leaves the queue for this long, the queue counts as stalled rather than overloaded. */
 const STALLED_AFTER_MS = 1_000;
 /**
- * The dequeue rate is a request count divided by a duration. When the duration reaches this value, both are halved, so
- * that old samples fade out.
+ * The dequeue rate is a request count divided by a duration. When the duration reaches this value, both are
+ * halved, so that old samples fade out.
  */
 const HALVED_AFTER_MS = 1_000;
 
@@ -35,8 +36,8 @@ export class QueueWaitEstimator {
   #lastDequeuedAt: Millis = Number.NEGATIVE_INFINITY;
 
   /**
-   * Updates the measured rate. `left` is the number of requests that have left the queue since the previous call, and
-   * `waiting` is the number that are still in it.
+   * Updates the measured rate. `left` is the number of requests that have left the queue since the previous
+   * call, and `waiting` is the number that are still in it.
    */
   update(left: number, waiting: number, now: Millis): void {
     if (waiting === 0 || (left > 0 && this.#isStalled(now))) {

@@ -1,7 +1,7 @@
 /**
- * A queue of requests, implemented as a doubly linked list so that a request can be removed from any position. The list
- * pointers are fields of the requests. A Set would load the garbage collector more: the internal tables that a Set
- * discards still refer to completed requests (see state/pending-requests.ts).
+ * A queue of requests, implemented as a doubly linked list so that a request can be removed from any
+ * position. The list pointers are fields of the requests. A Set would load the garbage collector more: the
+ * internal tables that a Set discards still refer to completed requests (see state/pending-requests.ts).
  */
 import type { PendingRequest } from '../state/request.ts';
 
@@ -18,7 +18,9 @@ export class PendingRequestQueue {
     return this.#first;
   }
 
-  /** Inserts `request` into the queue. `behind` is the queued request that will follow it; null appends it. */
+  /**
+   * Inserts `request` into the queue. `behind` is the queued request that will follow it; null appends it.
+   */
   push(request: PendingRequest, behind: PendingRequest | null = null): void {
     const before = behind === null ? this.#last : behind.before;
     request.lane = this;
@@ -66,8 +68,8 @@ export class PendingRequestQueue {
 }
 
 /**
- * Iterates over two queues at once, in the order in which their requests were queued. `mayContinue` is called before
- * each request from `other`. Once it returns false, the rest of `other` is skipped.
+ * Iterates over two queues at once, in the order in which their requests were queued. `mayContinue` is called
+ * before each request from `other`. Once it returns false, the rest of `other` is skipped.
  */
 export function* mergeByArrival(
   one: PendingRequestQueue,

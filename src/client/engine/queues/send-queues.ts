@@ -1,7 +1,7 @@
 /**
- * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. Their memory
- * is limited. A request with the default timeout waits for as long as the queue moves. One with a given timeout is
- * rejected with OVERLOADED if it would wait for too much of that time.
+ * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry.
+ * Their memory is limited. A request with the default timeout waits for as long as the queue moves. One with
+ * a given timeout is rejected with OVERLOADED if it would wait for too much of that time.
  */
 import type { Millis } from '../../../base/clock.ts';
 import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
@@ -21,8 +21,9 @@ export class SendQueues {
   readonly #urgentLane = new PendingRequestQueue();
   readonly #leaderLane = new PendingRequestQueue();
   /**
-   * The queue of writes that still need a sequence number from the client's session. Under overload it can hold
-   * thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence number is free.
+   * The queue of writes that still need a sequence number from the client's session. Under overload it can
+   * hold thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence
+   * number is free.
    */
   readonly #unnumberedLane = new PendingRequestQueue();
   readonly #anyLane = new PendingRequestQueue();
@@ -36,17 +37,21 @@ export class SendQueues {
   /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
   readonly #holds = new Set<number>();
   /**
-   * The writes that were submitted while `holdWrites` was in effect. Each maps to the newest `holdWrites` handle at
-   * that time, and waits until that handle and all older ones are released.
+   * The writes that were submitted while `holdWrites` was in effect. Each maps to the newest `holdWrites`
+   * handle at that time, and waits until that handle and all older ones are released.
    */
   readonly #heldBack = new Map<PendingRequest, number>();
   readonly order = new KeyWriteOrder();
   readonly #progress = new QueueProgress();
   readonly #waitEstimator = new QueueWaitEstimator();
-  /** Number of queued requests, including writes that wait for earlier writes to the same key (key-write-order.ts). */
+  /**
+   * Number of queued requests, including writes that wait for earlier writes to the same key
+   * (key-write-order.ts).
+   */
   #queued = 0;
   /**
-   * Number of requests that have left the queue since `#waitEstimator` (the measured dequeue rate) was last updated.
+   * Number of requests that have left the queue since `#waitEstimator` (the measured dequeue rate) was last
+   * updated.
    */
   #dequeued = 0;
 
@@ -59,7 +64,8 @@ export class SendQueues {
    *
    * 1. urgent requests, such as lease renewals
    * 2. requests for the leader
-   * 3. reads that any node can serve; they are separate so that a full connection to the leader does not delay them
+   * 3. reads that any node can serve; they are separate so that a full connection to the leader does not
+   *    delay them
    *
    * `hasNumber` returns whether the session has a free sequence number for another write.
    */
@@ -96,8 +102,9 @@ export class SendQueues {
   }
 
   /**
-   * Whether the queue has room for a request that bypasses the normal overload check, such as a deletion. For these
-   * requests the queue limit is a quarter higher. For urgent ones, such as lease renewals, it is higher by half.
+   * Whether the queue has room for a request that bypasses the normal overload check, such as a deletion. For
+   * these requests the queue limit is a quarter higher. For urgent ones, such as lease renewals, it is higher
+   * by half.
    */
   canAccept(payload: RequestPayload): boolean {
     return this.#memoryBytes < (isKeepAliveRequest(payload) ? 1.5 : 1.25) * MAX_WAITING_BYTES;
@@ -108,14 +115,17 @@ export class SendQueues {
     if (this.#queued > 0 || this.needsRetryToken) this.#progress.answered(submittedAt, now);
   }
 
-  /** Returns when a request that was submitted by this time was last served while others waited for their turn. */
+  /**
+   * Returns when a request that was submitted by this time was last served while others waited for their
+   * turn.
+   */
   movedAt(submittedBy: Millis): Millis {
     return this.#progress.movedAt(submittedBy);
   }
 
   /**
-   * Moves a default deadline by the time for which the request has waited in a moving queue. Attempts and their backoff
-   * use up the timeout, so a request that is always rejected still ends.
+   * Moves a default deadline by the time for which the request has waited in a moving queue. Attempts and
+   * their backoff use up the timeout, so a request that is always rejected still ends.
    */
   extendDeadline(request: PendingRequest): void {
     if (request.timeoutKind === 'given' || request.lane === null || request.lane === this.#delayed) return;
@@ -126,8 +136,8 @@ export class SendQueues {
   }
 
   /**
-   * Delays all writes that arrive from now on, and returns a handle. The writes are sent once `releaseWrites` has been
-   * called with this handle and with all older handles.
+   * Delays all writes that arrive from now on, and returns a handle. The writes are sent once `releaseWrites`
+   * has been called with this handle and with all older handles.
    */
   holdWrites(): number {
     this.#lastHold += 1;
@@ -194,7 +204,10 @@ export class SendQueues {
     this.#dequeued += 1;
   }
 
-  /** Updates the measured rate at which the queue empties. Call it after all requests that can be sent have left. */
+  /**
+   * Updates the measured rate at which the queue empties. Call it after all requests that can be sent have
+   * left.
+   */
   measureRate(now: Millis): void {
     this.#waitEstimator.update(this.#dequeued, this.#queued, now);
     this.#dequeued = 0;
@@ -213,7 +226,10 @@ export class SendQueues {
     }
   }
 
-  /** Cuts short the retry delay of the requests that match the predicate `matches`, and queues them for sending. */
+  /**
+   * Cuts short the retry delay of the requests that match the predicate `matches`, and queues them for
+   * sending.
+   */
   endDelaysOf(now: Millis, matches: (request: PendingRequest) => boolean): void {
     for (const lane of [this.#delayed, this.#awaitingToken]) {
       for (const request of lane) if (matches(request)) this.#endDelay(request, now);

@@ -1,19 +1,19 @@
 /**
- * Prevents the retry of a write from undoing a later write to the same key. If the later write may already have been
- * applied, it has *superseded* the earlier write, which then fails instead of being retried:
+ * Prevents the retry of a write from undoing a later write to the same key. If the later write may already
+ * have been applied, it has *superseded* the earlier write, which then fails instead of being retried:
  *
  *   put a       rejected: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
  *   delete a    ────────► applied
  *
- * Normally a later write waits for earlier writes to its key (key-write-order.ts). This file covers the cases in which
- * the later write does not wait:
+ * Normally a later write waits for earlier writes to its key (key-write-order.ts). This file covers the cases
+ * in which the later write does not wait:
  *
  * - The later write was already in flight when the earlier write failed.
  * - The writes have no session.
  * - The earlier write was rejected with NO_SPACE.
  *
- * An increment is still retried after a later increment, because their order does not matter. Transactions and range
- * deletions are always retried, because most transactions are protected by their own conditions.
+ * An increment is still retried after a later increment, because their order does not matter. Transactions
+ * and range deletions are always retried, because most transactions are protected by their own conditions.
  */
 import {
   FLAG_SEQUENTIAL,
@@ -29,13 +29,14 @@ export class StaleRetryGuard {
   /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
   readonly #byKey = new Map<string, Set<PendingRequest>>();
   /**
-   * An index of the writes in flight, by key. It may also contain writes that have just been rejected. The index is
-   * built only when a write needs a retry. In normal operation it is null and costs nothing.
+   * An index of the writes in flight, by key. It may also contain writes that have just been rejected. The
+   * index is built only when a write needs a retry. In normal operation it is null and costs nothing.
    */
   #inFlight: Map<string, Set<PendingRequest>> | null = null;
   /**
    * The `#inFlight` index is kept until the number of sent requests (`#sends`) exceeds this
-   * value. If it were dropped as soon as no retry is pending, each occasional rejection would have to rebuild it.
+   * value. If it were dropped as soon as no retry is pending, each occasional rejection would have to rebuild
+   * it.
    */
   #keptUntil = 0;
 
@@ -48,17 +49,17 @@ export class StaleRetryGuard {
   }
 
   /**
-   * Records that a node rejected the write. Writes that were sent after the rejected write may now be applied before its
-   * retry.
+   * Records that a node rejected the write. Writes that were sent after the rejected write may now be applied
+   * before its retry.
    */
   rejected(request: PendingRequest): void {
     this.#trackRetryCandidate(request, request.sendNumber);
   }
 
   /**
-   * Records that a write with an unknown outcome may be retried. From now on, sending another write to its key can make
-   * that retry unsafe. Writes that were sent earlier do not count: a connection keeps its writes in order, so they
-   * cannot have been applied ahead of this write.
+   * Records that a write with an unknown outcome may be retried. From now on, sending another write to its
+   * key can make that retry unsafe. Writes that were sent earlier do not count: a connection keeps its writes
+   * in order, so they cannot have been applied ahead of this write.
    */
   markUnknown(request: PendingRequest): void {
     this.#trackRetryCandidate(request, this.#sends);
@@ -80,9 +81,9 @@ export class StaleRetryGuard {
   }
 
   /**
-   * Whether the retry of a write must wait for the response to a later write to the same key. If the later write is
-   * applied, the earlier write fails without a retry. If the later write is also rejected, both are resent in their
-   * original order.
+   * Whether the retry of a write must wait for the response to a later write to the same key. If the later
+   * write is applied, the earlier write fails without a retry. If the later write is also rejected, both are
+   * resent in their original order.
    */
   mustWait(request: PendingRequest, open: PendingRequests): boolean {
     if (request.staleAfter === null) return false;

@@ -2,12 +2,15 @@ import type { Millis } from '../../../base/clock.ts';
 
 /**
  * Stores a due time for each slot of a table, and finds the slots that are due. It is a binary tree in which
- * each inner node holds the minimum of its children. An update takes O(log n), and a search visits only subtrees that
- * contain a due slot.
+ * each inner node holds the minimum of its children. An update takes O(log n), and a search visits only
+ * subtrees that contain a due slot.
  */
 
 export class DeadlineTree {
-  /** The tree: the root is at index 1, the children of n are at 2n and 2n + 1, and the second half holds the leaves. */
+  /**
+   * The tree: the root is at index 1, the children of n are at 2n and 2n + 1, and the second half holds the
+   * leaves.
+   */
   readonly #times: Float64Array;
   readonly #slots: number;
 

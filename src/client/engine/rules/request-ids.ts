@@ -1,6 +1,6 @@
 /**
- * Half of the 32-bit id space. Requests use the lower half and watches the upper half, because they share connections
- * and their ids must not collide.
+ * Half of the 32-bit id space. Requests use the lower half and watches the upper half, because they share
+ * connections and their ids must not collide.
  */
 const HALF = 2 ** 31;
 export const ID_RANGES = {

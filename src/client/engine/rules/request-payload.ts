@@ -19,7 +19,9 @@ export interface WriteId {
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type RequestPayload =
   | { readonly kind: 'write'; readonly operation: Bytes }
-  /** An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless. */
+  /**
+   * An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless.
+   */
   | {
       readonly kind: 'repeat';
       readonly operation: Bytes;
@@ -35,7 +37,8 @@ export type RequestPayload =
       readonly query: AnyQuery;
     }
   /**
-   * A pseudo-request that `connect` waits for. It is never sent, and succeeds after the first handshake with a node.
+   * A pseudo-request that `connect` waits for. It is never sent, and succeeds after the first handshake with
+   * a node.
    */
   | { readonly kind: 'connect' };
 
@@ -77,16 +80,16 @@ export function needsLeader(payload: RequestPayload): boolean {
 }
 
 /**
- * Whether the request is exempt from the normal overload check, as deletions and lease operations are. Without the
- * exemption, a busy application could not renew or release its locks.
+ * Whether the request is exempt from the normal overload check, as deletions and lease operations are.
+ * Without the exemption, a busy application could not renew or release its locks.
  */
 export function bypassesOverloadCheck(payload: RequestPayload): boolean {
   return payload.kind === 'connect' || (payload.kind !== 'read' && !isSheddable(payload.operation));
 }
 
 /**
- * Whether the request renews a lease or session, or opens a session. Such a request is sent before all others, even on
- * a connection that is full.
+ * Whether the request renews a lease or session, or opens a session. Such a request is sent before all
+ * others, even on a connection that is full.
  */
 export function isKeepAliveRequest(payload: RequestPayload): boolean {
   return payload.kind === 'repeat' && isRenewalOrSessionOpen(payload.operation);

@@ -1,4 +1,7 @@
-/** Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of retries. */
+/**
+ * Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of
+ * retries.
+ */
 
 import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -17,8 +20,9 @@ import {
 type TransientError = QuorateError & { readonly code: Exclude<ErrorCode, 'TOO_MANY_LEASES'> };
 
 /**
- * Whether the error comes from a failover, an outage, overload or a new login. Watches, caches, renewals, workers and all
- * calls that wait outlast these errors. The limit on leases is not among them, because it lasts until an operator acts.
+ * Whether the error comes from a failover, an outage, overload or a new login. Watches, caches, renewals,
+ * workers and all calls that wait outlast these errors. The limit on leases is not among them, because it
+ * lasts until an operator acts.
  */
 export function isTransient(error: unknown): error is TransientError {
   if (!QuorateError.is(error)) return false;
@@ -32,25 +36,25 @@ export function isTransient(error: unknown): error is TransientError {
 export type RandomFunction = () => number;
 
 /**
- * Returns the delay before a retry: exponential backoff with full jitter. The jitter keeps clients that failed at the
- * same time from retrying at the same time.
+ * Returns the delay before a retry: exponential backoff with full jitter. The jitter keeps clients that
+ * failed at the same time from retrying at the same time.
  */
 export function retryDelayMs(attempt: number, random: RandomFunction): Millis {
   return random() * exponentialBackoffMs(RETRY_BASE_MS, attempt, RETRY_CAP_MS);
 }
 
 /**
- * Returns the delay before reconnecting: 50 to 100 % of the exponential backoff. It is never 0, so that an endpoint
- * that refuses connections is not dialed in a tight loop.
+ * Returns the delay before reconnecting: 50 to 100 % of the exponential backoff. It is never 0, so that an
+ * endpoint that refuses connections is not dialed in a tight loop.
  */
 export function redialDelayMs(failures: number, random: RandomFunction): Millis {
   return withEqualJitter(exponentialBackoffMs(REDIAL_BASE_MS, failures, REDIAL_CAP_MS), random());
 }
 
 /**
- * A token bucket that limits retries. Each retry takes one token. The bucket refills with time and with each new
- * request. A successful retry returns its token, so that a burst of rejected requests can be retried quickly once the
- * cluster has capacity again.
+ * A token bucket that limits retries. Each retry takes one token. The bucket refills with time and with each
+ * new request. A successful retry returns its token, so that a burst of rejected requests can be retried
+ * quickly once the cluster has capacity again.
  */
 export class RetryBudget {
   #tokens = RETRY_BUDGET_CAP;

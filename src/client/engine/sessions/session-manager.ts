@@ -1,5 +1,6 @@
 /**
- * Opens the client's session when the first write needs it, renews the session, and replaces it when it is lost.
+ * Opens the client's session when the first write needs it, renews the session, and replaces it when it is
+ * lost.
  *
  *   none    ──► opening   a write needs a session
  *   opening ──► open      the cluster has opened the session
@@ -36,7 +37,9 @@ export interface SessionRequestSender {
     now: Millis,
     onSettled: (settlement: RequestResult) => void,
   ): number;
-  /** Returns the most informative error that the pending request `id` has met so far; null if there was none. */
+  /**
+   * Returns the most informative error that the pending request `id` has met so far; null if there was none.
+   */
   bestError(id: number): QuorateError | null;
   /** Fails the writes that are waiting for a session. Called when no session could be opened. */
   rejected(error: QuorateError): void;
@@ -51,8 +54,9 @@ export interface SessionOptions {
 type SessionPhase =
   | { readonly kind: 'none' }
   /**
-   * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster rejected the
-   * previous request for a session, `sessionOpenError` holds that error, and writes are sent without a session meanwhile.
+   * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster
+   * rejected the previous request for a session, `sessionOpenError` holds that error, and writes are sent
+   * without a session meanwhile.
    */
   | { readonly kind: 'opening'; readonly request: number; readonly sessionOpenError: QuorateError | null }
   | { readonly kind: 'open'; readonly sequences: SequenceWindow }
@@ -62,8 +66,8 @@ type SessionPhase =
 export interface SessionStatus {
   /**
    * `none` means that there was no write yet or the last session has expired; the next write opens a session.
-   * `rejected` means that the cluster rejected a session, so writes are sent without one. Such a write is not retried if
-   * its connection breaks, and `db.resolve` cannot look up its outcome.
+   * `rejected` means that the cluster rejected a session, so writes are sent without one. Such a write is not
+   * retried if its connection breaks, and `db.resolve` cannot look up its outcome.
    */
   readonly state: 'none' | 'opening' | 'open' | 'rejected';
   /** Why the cluster rejected the session, if `state` is `rejected`; otherwise null. */
@@ -77,7 +81,9 @@ export class SessionManager {
   readonly #random: RandomFunction;
   #state: SessionPhase = { kind: 'none' };
   #renewAt: Millis = Infinity;
-  /** Doubles after each failed attempt, so that a session can be opened even if every commit takes seconds. */
+  /**
+   * Doubles after each failed attempt, so that a session can be opened even if every commit takes seconds.
+   */
   #openTimeoutMs: Millis = SESSION_REQUEST_TIMEOUT_MS;
 
   constructor(
@@ -92,7 +98,8 @@ export class SessionManager {
   }
 
   /**
-   * Returns 62 random bits from which the cluster derives the session id, so that other clients cannot guess the id.
+   * Returns 62 random bits from which the cluster derives the session id, so that other clients cannot guess
+   * the id.
    */
   #randomSecret(): bigint {
     const draw = (): bigint => BigInt(Math.floor(this.#random() * 2 ** 31));
@@ -109,14 +116,16 @@ export class SessionManager {
     return Math.min(this.#renewAt, this.current?.ackDueAt ?? Infinity);
   }
 
-  /** The most informative failure so far of the request that is opening the session; null if there is none. */
+  /**
+   * The most informative failure so far of the request that is opening the session; null if there is none.
+   */
   get bestError(): QuorateError | null {
     return this.#state.kind === 'opening' ? this.#requests.bestError(this.#state.request) : null;
   }
 
   /**
-   * The error with which the cluster rejected a new session. While it is set, writes are sent without a session.
-   * Null at all other times.
+   * The error with which the cluster rejected a new session. While it is set, writes are sent without a
+   * session. Null at all other times.
    */
   get sessionOpenError(): QuorateError | null {
     return 'sessionOpenError' in this.#state ? this.#state.sessionOpenError : null;
@@ -133,9 +142,9 @@ export class SessionManager {
   }
 
   /**
-   * Returns the operation that closes the session, to be sent when the client closes. Returns null if there is no
-   * session. Also returns null if the outcome of a write is still unknown: the session is then left to expire, so that
-   * another client can look up the outcome with `db.resolve`.
+   * Returns the operation that closes the session, to be sent when the client closes. Returns null if there
+   * is no session. Also returns null if the outcome of a write is still unknown: the session is then left to
+   * expire, so that another client can look up the outcome with `db.resolve`.
    */
   closeOperation(): Uint8Array | null {
     if (this.#state.kind !== 'open' || this.#state.sequences.hasUnknown) return null;
@@ -149,7 +158,10 @@ export class SessionManager {
     this.#renewAt = Infinity;
   }
 
-  /** Opens a session if there is none and `wanted` returns true. Renews the open session when the renewal is due. */
+  /**
+   * Opens a session if there is none and `wanted` returns true. Renews the open session when the renewal is
+   * due.
+   */
   advance(now: Millis, wanted: () => boolean): void {
     const mayOpen =
       this.#state.kind === 'none' || (this.#state.kind === 'rejected' && now >= this.#state.retryAt);
@@ -214,8 +226,8 @@ export class SessionManager {
 }
 
 /**
- * Returns why the cluster rejected a session, or null. A client that may write no key gets no session. Its writes are
- * sent all the same, so that each error and the audit log name the key.
+ * Returns why the cluster rejected a session, or null. A client that may write no key gets no session. Its
+ * writes are sent all the same, so that each error and the audit log name the key.
  */
 function sessionRejectionOf(settlement: RequestResult): QuorateError | null {
   if (!settlement.ok) return settlement.error.code === 'PERMISSION_DENIED' ? settlement.error : null;

@@ -1,6 +1,7 @@
 /**
- * Handles writes in a session. Each write has a sequence number, by which the cluster deduplicates its retries. If the
- * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
+ * Handles writes in a session. Each write has a sequence number, by which the cluster deduplicates its
+ * retries. If the session has expired, the write is retried in a new session, but only if it is certain that
+ * it was not applied.
  */
 
 import type { QuorateError } from '../../../wire/errors.ts';
@@ -15,7 +16,10 @@ export function needsSequenceNumber({ payload, slot, phase }: PendingRequest): b
   return payload.kind === 'write' && slot === null && (phase.at === 'queued' || phase.at === 'delayed');
 }
 
-/** Whether a new write can be sent now: the session has a free sequence number, or writes go without a session. */
+/**
+ * Whether a new write can be sent now: the session has a free sequence number, or writes go without a
+ * session.
+ */
 export function hasFreeSequence(manager: SessionManager | null): boolean {
   return manager === null || (manager.current?.hasFree ?? manager.sessionOpenError !== null);
 }
@@ -28,8 +32,9 @@ export function assignSequence(request: PendingRequest, manager: SessionManager 
 }
 
 /**
- * Gives a `resolve` the sequence number of the write that it asks for. It is then treated like a retry of that write:
- * it carries an acknowledgement, waits for room in the session, and keeps the response from being acknowledged.
+ * Gives a `resolve` the sequence number of the write that it asks for. It is then treated like a retry of
+ * that write: it carries an acknowledgement, waits for room in the session, and keeps the response from being
+ * acknowledged.
  */
 export function resumeUnknownWrite(request: PendingRequest, manager: SessionManager | null): void {
   const write = request.payload.kind === 'repeat' ? request.payload.resolves : undefined;
@@ -46,8 +51,8 @@ export function resumeUnknownWrite(request: PendingRequest, manager: SessionMana
  *
  * - `final`: pass the response to the caller.
  * - `renumber`: the write was not applied. Retry it with a new sequence number.
- * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so that the
- *   cluster can deduplicate the attempts.
+ * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so
+ *   that the cluster can deduplicate the attempts.
  */
 export function decideRetry(
   request: PendingRequest,
@@ -59,14 +64,14 @@ export function decideRetry(
   if (response.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.shrinkWindow();
     if (request.outcomeUnknown) return 'later';
-    // Exempt this retry from the rate limit on retries. It adds no load, because `slot.shrinkWindow()` has just lowered
-    // the session's limit of writes in flight.
+    // Exempt this retry from the rate limit on retries. It adds no load, because `slot.shrinkWindow()` has
+    // just lowered the session's limit of writes in flight.
     request.skipsBudget = true;
     return 'renumber';
   }
   const { code } = response.failure;
-  // Pass the failure to the caller unless it means that the session is unusable. A session is unusable if it has
-  // expired, or if the client's access token has changed (SESSION_NOT_OWNED).
+  // Pass the failure to the caller unless it means that the session is unusable. A session is unusable if it
+  // has expired, or if the client's access token has changed (SESSION_NOT_OWNED).
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   manager?.lost(slot.session);
   return request.outcomeUnknown ? 'final' : 'renumber';

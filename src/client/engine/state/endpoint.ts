@@ -26,8 +26,8 @@ export function isPermanentRejection(failure: QuorateError | null): failure is Q
 }
 
 /**
- * `high` if the client is connected to no node. `low` if it is not active, is connected to a majority, and a responsive
- * node knows a leader.
+ * `high` if the client is connected to no node. `low` if it is not active, is connected to a majority, and a
+ * responsive node knows a leader.
  */
 export type RedialUrgency = 'high' | 'normal' | 'low';
 
@@ -44,7 +44,10 @@ export class EndpointState {
   /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
   readonly seed: boolean;
   phase: EndpointPhase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
-  /** The id of the node that last responded at this address, or that the membership lists for it; null if unknown. */
+  /**
+   * The id of the node that last responded at this address, or that the membership lists for it; null if
+   * unknown.
+   */
   nodeId: string | null;
   /** Why the last connection or attempt to connect failed. Reset to null by a successful handshake. */
   failure: QuorateError | null = null;
@@ -52,7 +55,10 @@ export class EndpointState {
   helloAt: Millis = 0;
   dialTimeoutMs: Millis = DIAL_TIMEOUT_MS;
   #failures = 0;
-  /** When the last connection or attempt ended, and a random number in [0, 1) that spreads the next attempts of clients. */
+  /**
+   * When the last connection or attempt ended, and a random number in [0, 1) that spreads the next attempts
+   * of clients.
+   */
   #endedAt: Millis = Number.NEGATIVE_INFINITY;
   #jitter = 0;
 
@@ -62,7 +68,9 @@ export class EndpointState {
     this.nodeId = nodeId;
   }
 
-  /** Whether the endpoint is connected, and its node is neither shutting down nor removed from the cluster. */
+  /**
+   * Whether the endpoint is connected, and its node is neither shutting down nor removed from the cluster.
+   */
   get isUsable(): boolean {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
@@ -78,8 +86,9 @@ export class EndpointState {
   }
 
   /**
-   * Handles a membership report that lists `nodeId` at this address. If the client is not connected to the address and
-   * remembers a different node there, it forgets that node. The next handshake shows which node is really there.
+   * Handles a membership report that lists `nodeId` at this address. If the client is not connected to the
+   * address and remembers a different node there, it forgets that node. The next handshake shows which node
+   * is really there.
    */
   expectNode(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;
@@ -93,7 +102,8 @@ export class EndpointState {
   }
 
   /**
-   * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in a row.
+   * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in
+   * a row.
    */
   failed(failure: QuorateError, now: Millis, random: RandomFunction): void {
     const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= MIN_STABLE_CONNECTION_MS;
@@ -128,8 +138,8 @@ export class EndpointState {
   }
 
   /**
-   * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has left the
-   * cluster, wants a new login, or is already connected under another address.
+   * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has
+   * left the cluster, wants a new login, or is already connected under another address.
    */
   onClosed(now: Millis, random: RandomFunction): void {
     this.#failures = 0;
@@ -145,7 +155,9 @@ export interface EndpointStatus {
   readonly node: string | null;
   /** The state of the connection. `leaving` means that the node has announced its shutdown. */
   readonly state: 'connected' | 'connecting' | 'leaving' | 'disconnected';
-  /** Why the last connection or attempt to connect failed; `null` if none has failed since the last handshake. */
+  /**
+   * Why the last connection or attempt to connect failed; `null` if none has failed since the last handshake.
+   */
   readonly failure: QuorateError | null;
 }
 

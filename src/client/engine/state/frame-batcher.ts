@@ -4,8 +4,8 @@ import type { ConnectionId } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
 
 /**
- * Messages are packed into one frame up to this size; a larger message gets its own frame. The size is below the frame
- * limit of every node (wire/defaults.ts).
+ * Messages are packed into one frame up to this size; a larger message gets its own frame. The size is below
+ * the frame limit of every node (wire/defaults.ts).
  */
 const FRAME_BYTES_TARGET = 256 * 1024;
 
@@ -24,8 +24,8 @@ const CONTROL_BYTES = 64;
 
 export class FrameBatcher {
   /**
-   * The frame that is being filled for each connection. The entries are reused for later frames, because emptying and
-   * refilling a Map creates garbage (see pending-requests.ts).
+   * The frame that is being filled for each connection. The entries are reused for later frames, because
+   * emptying and refilling a Map creates garbage (see pending-requests.ts).
    */
   readonly #filling = new Map<ConnectionId, PartialFrame>();
   #frames: OutgoingFrame[] = [];

@@ -1,5 +1,6 @@
 /**
- * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
+ * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's
+ * liveness.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
@@ -91,19 +92,27 @@ export class NodeConnection {
   /** Until this time new watches avoid the node, because it has rejected or lost one. */
   rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
-   * is closed once it has none in flight.
+   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new
+   * requests, and is closed once it has none in flight.
    */
   leaving = false;
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** How many of the requests in flight are renewals, and when the response to the most urgent one is late. */
+  /**
+   * How many of the requests in flight are renewals, and when the response to the most urgent one is late.
+   */
   #renewalCount = 0;
   #renewalLateAt: Millis = Infinity;
-  /** The node's report of term and leader (`view`) that was current when it last responded to a write; null before that. */
+  /**
+   * The node's report of term and leader (`view`) that was current when it last responded to a write; null
+   * before that.
+   */
   #viewAtLastWrite: LeaderReport | null = null;
-  /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
+  /**
+   * Upload speed in bytes per millisecond, measured on the last large upload; null before the first
+   * measurement.
+   */
   #measuredBytesPerMs: number | null = null;
   #lastReceivedAt: Millis;
   /** When the pending ping is estimated to reach the node; null if no ping is outstanding. */
@@ -112,8 +121,9 @@ export class NodeConnection {
   #nonce = 0;
   #suspected = false;
   /**
-   * When the client noticed that another node reports a leader in a higher term than this node's. Null while this node
-   * is up to date. `becomesOutdated` sets it to Infinity, so that it reports each such lag only once.
+   * When the client noticed that another node reports a leader in a higher term than this node's. Null while
+   * this node is up to date. `becomesOutdated` sets it to Infinity, so that it reports each such lag only
+   * once.
    */
   #outdatedSince: Millis | null = null;
 
@@ -140,8 +150,9 @@ export class NodeConnection {
   }
 
   /**
-   * Whether this node is known to forward writes to the leader. That is true if it has responded to a write since its
-   * latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead leader for a while.
+   * Whether this node is known to forward writes to the leader. That is true if it has responded to a write
+   * since its latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead
+   * leader for a while.
    */
   get forwardsWrites(): boolean {
     return this.#viewAtLastWrite === this.view;
@@ -152,8 +163,9 @@ export class NodeConnection {
   }
 
   /**
-   * Whether the connection can take this request now. An idle connection takes a request of any size, even while a renewal is held. Urgent requests
-   * (`isKeepAliveRequest`) ignore the byte limit and may use twice the node's limit of requests in flight.
+   * Whether the connection can take this request now. An idle connection takes a request of any size, even
+   * while a renewal is held. Urgent requests (`isKeepAliveRequest`) ignore the byte limit and may use twice
+   * the node's limit of requests in flight.
    */
   canAccept({ payload, bytes }: ConnectionRequest): boolean {
     const most = Math.max(1, this.limits.maxInFlight);
@@ -181,8 +193,8 @@ export class NodeConnection {
   }
 
   /**
-   * Records that the request was served, and updates the measured upload speed. The response proves that the node has
-   * received the request and all bytes that were sent before it.
+   * Records that the request was served, and updates the measured upload speed. The response proves that the
+   * node has received the request and all bytes that were sent before it.
    */
   onResponse(request: ConnectionRequest, now: Millis): void {
     const { phase } = request;
@@ -211,7 +223,10 @@ export class NodeConnection {
     this.#suspected = false;
   }
 
-  /** Returns true if a ping has just become overdue (see `isSuspect`). Returns true only once per period of silence. */
+  /**
+   * Returns true if a ping has just become overdue (see `isSuspect`). Returns true only once per period of
+   * silence.
+   */
   becomesSuspect(now: Millis): boolean {
     if (this.#suspected || !this.isSuspect(now)) return false;
     this.#suspected = true;
@@ -219,8 +234,9 @@ export class NodeConnection {
   }
 
   /**
-   * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than `term` for
-   * `STALE_LEADER_RESEND_DELAY_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
+   * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than
+   * `term` for `STALE_LEADER_RESEND_DELAY_MS`, and false on later calls. `term` is the highest term for which
+   * any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -235,7 +251,10 @@ export class NodeConnection {
     return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_TIMEOUT_MS;
   }
 
-  /** If the node is suspect and has been silent for `QUIET_PING_INTERVAL_MS`, returns when it was pinged; otherwise null. */
+  /**
+   * If the node is suspect and has been silent for `QUIET_PING_INTERVAL_MS`, returns when it was pinged;
+   * otherwise null.
+   */
   unansweredPingAt(now: Millis): Millis | null {
     return this.isSuspect(now) && this.silentMs(now) >= QUIET_PING_INTERVAL_MS ? this.#pingedAt : null;
   }
@@ -284,7 +303,8 @@ export class NodeConnection {
   }
 
   /**
-   * Extends the ping timeout by `pausedMs`, the time for which this process was paused and could not read a response.
+   * Extends the ping timeout by `pausedMs`, the time for which this process was paused and could not read a
+   * response.
    */
   extendTimeouts(pausedMs: Millis): void {
     if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
@@ -295,8 +315,9 @@ export class NodeConnection {
   }
 
   /**
-   * When the client gives up on a node that has missed a change of leader, and resends its requests elsewhere. Infinity
-   * if the node is up to date. Also Infinity while a frame is arriving, because that frame may report the new leader.
+   * When the client gives up on a node that has missed a change of leader, and resends its requests
+   * elsewhere. Infinity if the node is up to date. Also Infinity while a frame is arriving, because that
+   * frame may report the new leader.
    */
   get #staleTermDeadline(): Millis {
     return this.#outdatedSince === null || this.isArriving
@@ -310,7 +331,10 @@ export class NodeConnection {
   }
 }
 
-/** Returns the number of bytes for which upload time is estimated. The first `MIN_UPLOAD_BYTES` count as instant. */
+/**
+ * Returns the number of bytes for which upload time is estimated. The first `MIN_UPLOAD_BYTES` count as
+ * instant.
+ */
 function bytesAboveInstantUpload(bytes: number): number {
   return Math.max(0, bytes - MIN_UPLOAD_BYTES);
 }

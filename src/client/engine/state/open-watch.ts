@@ -1,5 +1,6 @@
 /**
- * The client's state of one watch. The application sees a single stream of changes, even if the watch moves between nodes.
+ * The client's state of one watch. The application sees a single stream of changes, even if the watch moves
+ * between nodes.
  *
  *   waiting  ──► attached   the watch was sent to a node
  *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
@@ -36,7 +37,9 @@ export interface WatchParams {
   readonly previous: boolean;
   /** How often the node reports the progress of an idle watch. */
   readonly progressMs: Millis;
-  /** Asks the leader instead of the nearest node. A follower can learn of a commit some milliseconds later. */
+  /**
+   * Asks the leader instead of the nearest node. A follower can learn of a commit some milliseconds later.
+   */
   readonly prefersLeader?: boolean;
   /** How soon the watch leaves a silent node (rules/timeouts-and-limits.ts). @default 'normal' */
   readonly urgency?: WatchUrgency;
@@ -48,7 +51,10 @@ export type WatchUpdate = { readonly watch: WatchId } & (
       readonly type: 'changes';
       readonly revision: Revision;
       readonly events: readonly WireWatchEvent[];
-      /** The encoded size of the events. Once the application has read them, the node may send this many bytes more. */
+      /**
+       * The encoded size of the events. Once the application has read them, the node may send this many bytes
+       * more.
+       */
       readonly bytes: number;
     }
   | { readonly type: 'progress'; readonly revision: Revision }
@@ -73,7 +79,10 @@ export interface WatchAttachment {
   readonly since: Millis;
   /** When the node last sent events or progress for this watch. */
   lastEventAt: Millis;
-  /** The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded it. */
+  /**
+   * The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded
+   * it.
+   */
   credit: number;
   /** True if the watch moves to a better node after the next complete revision or progress message. */
   isMoving: boolean;
@@ -98,7 +107,9 @@ export class OpenWatch {
   bestError: QuorateError | null = null;
   /** High until a node has accepted the watch, because the application waits for that as for any request. */
   #urgency: WatchUrgency = 'high';
-  /** Buffers the events of a revision that is split over several messages; null if no revision is incomplete. */
+  /**
+   * Buffers the events of a revision that is split over several messages; null if no revision is incomplete.
+   */
   #partial: { readonly revision: Revision; readonly events: WireWatchEvent[]; bytes: number } | null = null;
   /** Bytes of events that were handed to the caller and that the caller has not read yet. */
   #unconsumed = 0;
@@ -128,7 +139,10 @@ export class OpenWatch {
     return credit;
   }
 
-  /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
+  /**
+   * Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it
+   * again.
+   */
   detach(): void {
     if (this.attachment !== null) this.attachment.link.watchCounts[this.urgency] -= 1;
     this.attachment = null;
@@ -136,8 +150,8 @@ export class OpenWatch {
   }
 
   /**
-   * Handles a progress message. Fails if a revision is only partly received and the message reports that revision or a
-   * later revision as complete.
+   * Handles a progress message. Fails if a revision is only partly received and the message reports that
+   * revision or a later revision as complete.
    */
   progress({ revision }: ProgressMessage): DecodeResult<WatchUpdate> {
     if (this.#partial !== null && revision >= this.#partial.revision) {
@@ -151,9 +165,9 @@ export class OpenWatch {
   }
 
   /**
-   * Handles a message with watch events; `decoded` holds the decoded events. A revision may span several messages.
-   * Returns all events of the revision after its last message, and a null value before. Fails if the revision is out of
-   * order.
+   * Handles a message with watch events; `decoded` holds the decoded events. A revision may span several
+   * messages. Returns all events of the revision after its last message, and a null value before. Fails if
+   * the revision is out of order.
    */
   events(message: EventsMessage, decoded: readonly WireWatchEvent[]): DecodeResult<WatchUpdate | null> {
     const { revision, more, events: encoded } = message;
@@ -189,12 +203,12 @@ export class OpenWatch {
   }
 
   /**
-   * Returns how many more bytes the node may send for this watch (flow-control credit), and records them as granted.
-   * Returns null if the amount is below `WATCH_CREDIT_STEP_BYTES`.
+   * Returns how many more bytes the node may send for this watch (flow-control credit), and records them as
+   * granted. Returns null if the amount is below `WATCH_CREDIT_STEP_BYTES`.
    *
-   * The application can read a revision only once it is complete. So if the application has read everything else, the buffered
-   * part of a revision is not counted as unread. Otherwise a revision larger than the flow-control window would never
-   * arrive completely.
+   * The application can read a revision only once it is complete. So if the application has read everything
+   * else, the buffered part of a revision is not counted as unread. Otherwise a revision larger than the
+   * flow-control window would never arrive completely.
    */
   creditDue(): number | null {
     const { attachment } = this;
@@ -207,8 +221,8 @@ export class OpenWatch {
   }
 
   /**
-   * Whether the node seems to have lost this watch. That is the case if flow control allows the node to send, but it
-   * has sent neither events nor progress for `idleTimeoutMs`.
+   * Whether the node seems to have lost this watch. That is the case if flow control allows the node to send,
+   * but it has sent neither events nor progress for `idleTimeoutMs`.
    */
   isStalled(now: Millis): boolean {
     const { attachment } = this;

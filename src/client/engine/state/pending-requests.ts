@@ -2,9 +2,9 @@
  * A hash table of all pending requests by id. A request's slot is its id modulo the table size. There are no
  * collisions, because `RequestIdAllocator` skips any id whose slot is occupied.
  *
- * A Map would put more load on the garbage collector. As a Map is filled and emptied, it allocates one internal table
- * after another, and each old table refers to the next. The collector would therefore copy thousands of requests that
- * completed long ago.
+ * A Map would put more load on the garbage collector. As a Map is filled and emptied, it allocates one
+ * internal table after another, and each old table refers to the next. The collector would therefore copy
+ * thousands of requests that completed long ago.
  */
 import type { Millis } from '../../../base/clock.ts';
 import { DeadlineTree } from '../rules/deadline-tree.ts';
@@ -16,7 +16,10 @@ const MIN_SLOTS = 64;
 export class PendingRequests {
   /** The table. Its length is a power of two, and at least twice the number of open requests. */
   #slots: (PendingRequest | null)[] = emptySlots(MIN_SLOTS);
-  /** The next timer of each request. When it fires, the request is retried, is resent to another node, or times out. */
+  /**
+   * The next timer of each request. When it fires, the request is retried, is resent to another node, or
+   * times out.
+   */
   #deadlines = new DeadlineTree(MIN_SLOTS);
   #size = 0;
 
@@ -24,7 +27,9 @@ export class PendingRequests {
     return this.#size;
   }
 
-  /** Whether the table slot for `id` is occupied, either by the request with this id or by another request. */
+  /**
+   * Whether the table slot for `id` is occupied, either by the request with this id or by another request.
+   */
   has(id: number): boolean {
     return this.#slots[id & (this.#slots.length - 1)] !== null;
   }
@@ -41,7 +46,10 @@ export class PendingRequests {
     if (2 * this.#size > this.#slots.length) this.#grow();
   }
 
-  /** Sets the request's timer, which triggers a retry or a timeout, to `at` or the deadline, whichever is earlier. */
+  /**
+   * Sets the request's timer, which triggers a retry or a timeout, to `at` or the deadline, whichever is
+   * earlier.
+   */
   setTimer(request: PendingRequest, at: Millis): void {
     this.#deadlines.set(request.id & (this.#slots.length - 1), Math.min(at, request.deadline));
   }
@@ -53,7 +61,9 @@ export class PendingRequests {
     this.#size -= 1;
   }
 
-  /** Returns the pending requests that match the predicate `matches`, sorted by id, so the oldest come first. */
+  /**
+   * Returns the pending requests that match the predicate `matches`, sorted by id, so the oldest come first.
+   */
   all(matches: (request: PendingRequest) => boolean = () => true): PendingRequest[] {
     const found: PendingRequest[] = [];
     for (const request of this.#slots) if (request !== null && matches(request)) found.push(request);
@@ -72,8 +82,8 @@ export class PendingRequests {
   }
 
   /**
-   * Returns the request with this id if it is in flight on the connection `link`. Returns undefined if the request has
-   * completed, was canceled, or was resent to another node.
+   * Returns the request with this id if it is in flight on the connection `link`. Returns undefined if the
+   * request has completed, was canceled, or was resent to another node.
    */
   inFlight(link: NodeConnection, id: number): PendingRequest | undefined {
     const request = this.get(id);

@@ -1,6 +1,6 @@
 /**
- * Finds the nodes that should serve local reads, bounded reads and watches: the nearest of those that have current data.
- * The handshake and every ping measure the round trip to a node, and report its revision.
+ * Finds the nodes that should serve local reads, bounded reads and watches: the nearest of those that have
+ * current data. The handshake and every ping measure the round trip to a node, and report its revision.
  *
  *   round trips in ms     near
  *   0.2   0.9   80        0.2 and 0.9, which are within 1 ms
@@ -16,7 +16,10 @@ import {
   ROUND_TRIP_SAMPLES,
 } from '../rules/timeouts-and-limits.ts';
 
-/** The round trip of one connection. It is the lowest recent measurement, because load only adds to a measurement. */
+/**
+ * The round trip of one connection. It is the lowest recent measurement, because load only adds to a
+ * measurement.
+ */
 export class RoundTripEstimator {
   atMostMs: Millis;
   /** Lower than `atMostMs` while the handshake is the only measurement. */
@@ -36,7 +39,10 @@ export class RoundTripEstimator {
   }
 }
 
-/** Compares the revisions that nodes report. Healthy nodes differ too, so a report is compared only with older ones. */
+/**
+ * Compares the revisions that nodes report. Healthy nodes differ too, so a report is compared only with older
+ * ones.
+ */
 export class ReportedRevisions {
   /** A revision that a node reported at least `MAX_REPLICATION_LAG_MS` ago. */
   #old: Revision = 0;
@@ -62,9 +68,9 @@ interface MeasuredConnection {
 }
 
 /**
- * Returns the connections to the nearest nodes; empty only if `links` is. A node without a leader receives no changes,
- * so it counts only if no node has a leader. The same holds for a node that is behind, and then for one
- * whose disk is degraded.
+ * Returns the connections to the nearest nodes; empty only if `links` is. A node without a leader receives no
+ * changes, so it counts only if no node has a leader. The same holds for a node that is behind, and then for
+ * one whose disk is degraded.
  */
 export function nearestConnections<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
   const led = preferMatching(links, ({ view }) => view.leader !== null);

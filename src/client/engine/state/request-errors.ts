@@ -1,4 +1,6 @@
-/** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
+/**
+ * Creates the engine's errors, and chooses which error the caller gets if a request has failed several times.
+ */
 import type { Millis } from '../../../base/clock.ts';
 import {
   type ErrorCode,
@@ -16,8 +18,8 @@ import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
 
 /**
- * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
- * ranks above a problem of one node, and both rank above a missing response.
+ * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the
+ * whole cluster ranks above a problem of one node, and both rank above a missing response.
  */
 const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
@@ -29,8 +31,8 @@ const RANKS: Partial<Record<ErrorCode, number>> = {
 };
 
 /**
- * Returns how well an error explains a failure; higher is better. Error codes that are missing from `RANKS` state a
- * specific cause, so they rank highest.
+ * Returns how well an error explains a failure; higher is better. Error codes that are missing from `RANKS`
+ * state a specific cause, so they rank highest.
  */
 function informativenessOf(error: QuorateError): number {
   return RANKS[error.code] ?? Infinity;
@@ -42,8 +44,9 @@ export function moreInformativeError(older: QuorateError | null, newer: QuorateE
 }
 
 /**
- * Returns the error for a request that will not be retried again. The error code comes from the most informative error
- * of all attempts. The outcome (`unknown` or `not-applied`) comes from the last error, `final`.
+ * Returns the error for a request that will not be retried again. The error code comes from the most
+ * informative error of all attempts. The outcome (`unknown` or `not-applied`) comes from the last error,
+ * `final`.
  */
 export function finalError(request: PendingRequest, final: QuorateError): QuorateError {
   const bestError = moreInformativeError(request.bestError, final);
@@ -81,8 +84,8 @@ export function alreadyAbortedError({ reason }: AbortSignal): QuorateError {
 }
 
 /**
- * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or whose
- * earlier attempt may have been applied. It is `not-applied` for all other requests.
+ * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or
+ * whose earlier attempt may have been applied. It is `not-applied` for all other requests.
  */
 export function currentFailureOutcome(request: PendingRequest): Outcome {
   return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight')
@@ -90,7 +93,10 @@ export function currentFailureOutcome(request: PendingRequest): Outcome {
     : 'not-applied';
 }
 
-/** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
+/**
+ * Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take
+ * effect.
+ */
 export function withAmbiguousOutcome(request: PendingRequest, error: QuorateError): QuorateError {
   if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
@@ -98,8 +104,8 @@ export function withAmbiguousOutcome(request: PendingRequest, error: QuorateErro
 }
 
 /**
- * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
- * the retry would undo it.
+ * Returns the error for a write that is not retried, because a later write to the same key may have been
+ * applied and the retry would undo it.
  */
 export function staleRetryError({ bestError }: PendingRequest): QuorateError {
   const why = bestError?.message ?? 'too many unacknowledged responses in the session';
@@ -168,8 +174,8 @@ export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
 }
 
 /**
- * Returns the error for a write that could not get a session. Its outcome is always `not-applied`: the write was never
- * sent, even if the outcome of opening the session is unknown.
+ * Returns the error for a write that could not get a session. Its outcome is always `not-applied`: the write
+ * was never sent, even if the outcome of opening the session is unknown.
  */
 export function noSessionError(cause: QuorateError): QuorateError {
   if (cause.outcome === 'not-applied') return cause;
@@ -182,7 +188,9 @@ export function requestTooLarge(actual: number, limit: number): QuorateError {
   return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
 }
 
-/** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
+/**
+ * Returns the error for a watch whose next revision was compacted. It tells the caller how to start again.
+ */
 export function watchCompactedError(next: number, cause: QuorateError): QuorateError {
   const message = `cannot watch from revision ${next}: ${cause.message}; restart from a snapshot`;
   return new QuorateError('COMPACTED', message, { details: cause.details, cause });
@@ -214,15 +222,17 @@ export interface FailedEndpoint {
   readonly failure: QuorateError | null;
 }
 
-/** Returns the error for a client that can reach no node. The message lists each failure with its addresses. */
+/**
+ * Returns the error for a client that can reach no node. The message lists each failure with its addresses.
+ */
 export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateError {
   const attempts = describeFailures(
     tried.map(({ address, failure }) => [address, failure?.message ?? 'no response yet']),
   );
   const message = `no endpoint could be reached (${attempts})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
-  // If every address in the URL has rejected permanently, report the rejection's code instead of UNAVAILABLE. Discovered
-  // addresses do not count, because they may belong to a former cluster and never respond again.
+  // If every address in the URL has rejected permanently, report the rejection's code instead of UNAVAILABLE.
+  // Discovered addresses do not count, because they may belong to a former cluster and never respond again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }
@@ -243,7 +253,10 @@ export function splitBrainError(endpoints: readonly EndpointState[], clusterId: 
   return errorWithHint('WRONG_CLUSTER', message, hint);
 }
 
-/** Returns the error for a client that has lost its cluster, and finds an unrelated one at the address of a member. */
+/**
+ * Returns the error for a client that has lost its cluster, and finds an unrelated one at the address of a
+ * member.
+ */
 export function unrelatedClusterError(address: string): QuorateError {
   const message = `the cluster was replaced by a different one at ${address}; restart the application`;
   const hint = 'a new or restored cluster has a new ID, and a client stays with its first cluster';
@@ -251,8 +264,8 @@ export function unrelatedClusterError(address: string): QuorateError {
 }
 
 /**
- * Returns the error for an empty node, as seen by a client that already has a cluster. The node's own message advises
- * `quorate init`, which after data loss would create a second cluster.
+ * Returns the error for an empty node, as seen by a client that already has a cluster. The node's own message
+ * advises `quorate init`, which after data loss would create a second cluster.
  */
 export function emptyNodeError({ code, details }: QuorateError): QuorateError {
   const message = 'the node has no data; if the cluster was replaced, restart the application';

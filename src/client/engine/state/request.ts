@@ -7,8 +7,8 @@
  *                   ▲            │       └─► settled: completed, rejected finally, timed out, aborted or closed
  *                   └────────────┘ its node no longer responds, and it is safe to repeat
  *
- * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
- * response (`outcomeUnknown`).
+ * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no
+ * definite response (`outcomeUnknown`).
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
@@ -34,22 +34,28 @@ export type NodeResponse = WriteResponseMessage | ReadResponse;
 export type ResponseMessage = NodeResponse | { readonly type: 'connected' };
 
 /**
- * The resolve and reject functions of the promise that the caller awaits. The engine only stores them and returns them
- * in the request's `RequestResult`.
+ * The resolve and reject functions of the promise that the caller awaits. The engine only stores them and
+ * returns them in the request's `RequestResult`.
  */
 export interface PromiseCallbacks {
   resolve(response: ResponseMessage, node: string | undefined): void;
   reject(error: QuorateError, node: string | undefined): void;
 }
 
-/** The receiver of a request's result: the caller's promise, or a callback if the engine itself made the request. */
+/**
+ * The receiver of a request's result: the caller's promise, or a callback if the engine itself made the
+ * request.
+ */
 export type ResultReceiver = PromiseCallbacks | ((settlement: RequestResult) => void) | null;
 
 interface RequestList {
   remove(request: PendingRequest): void;
 }
 
-/** A timeout that the application has given always holds. The default leaves out the time in a queue that moves. */
+/**
+ * A timeout that the application has given always holds. The default leaves out the time in a queue that
+ * moves.
+ */
 export type TimeoutKind = 'given' | 'default';
 
 export interface PendingRequest {
@@ -71,34 +77,40 @@ export interface PendingRequest {
   node: string | undefined;
   /** The highest revision that the client had seen when it first sent the request (rollback-detector.ts). */
   seenBefore: Revision;
-  /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
+  /**
+   * The connection on which the last attempt failed. The next attempt uses it only if all others are full.
+   */
   avoid: NodeConnection | null;
   /**
-   * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if the request
-   * already has its token, or if the retry is not caused by overload, as after a change of leader.
+   * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if
+   * the request already has its token, or if the retry is not caused by overload, as after a change of
+   * leader.
    */
   skipsBudget: boolean;
   /** True if an earlier attempt of this write got no definite response, and so may have been applied. */
   outcomeUnknown: boolean;
-  /** The write's session and sequence number, assigned when it is sent. Null before that, or if it has no session. */
+  /**
+   * The write's session and sequence number, assigned when it is sent. Null before that, or if it has no
+   * session.
+   */
   slot: WriteSequence | null;
   /** The most informative error of all attempts so far. It is reported if the request times out. */
   bestError: QuorateError | null;
   /**
-   * The key that the request writes; null if it does not write a single key. Undefined until `writtenKeyOf` computes
-   * it.
+   * The key that the request writes; null if it does not write a single key. Undefined until `writtenKeyOf`
+   * computes it.
    */
   key: string | null | undefined;
   /**
-   * The serial number of this request's latest attempt. The client numbers all attempts of all requests in the order in
-   * which it sends them. 0 if the request was never sent.
+   * The serial number of this request's latest attempt. The client numbers all attempts of all requests in
+   * the order in which it sends them. 0 if the request was never sent.
    */
   sendNumber: number;
   /**
    * Identifies the writes that can make a retry of this write unsafe: those whose `sendNumber` is above
-   * this value. If one of them changes the same key first, the retry would undo that change (stale-retry-guard.ts). It
-   * is set when this write is rejected or its outcome becomes unknown, and only for a write to one known key. Otherwise
-   * it is null.
+   * this value. If one of them changes the same key first, the retry would undo that change
+   * (stale-retry-guard.ts). It is set when this write is rejected or its outcome becomes unknown, and only
+   * for a write to one known key. Otherwise it is null.
    */
   staleAfter: number | null;
   /**
@@ -106,13 +118,18 @@ export interface PendingRequest {
    * (stale-retry-guard.ts).
    */
   isSuperseded: boolean;
-  /** A later write to the same key that is in flight. Its response decides whether this write may be retried. */
+  /**
+   * A later write to the same key that is in flight. Its response decides whether this write may be retried.
+   */
   waitsFor: PendingRequest | null;
-  /** A serial number, assigned each time the request is queued. It orders requests that are in different queues. */
+  /**
+   * A serial number, assigned each time the request is queued. It orders requests that are in different
+   * queues.
+   */
   arrival: number;
   /**
-   * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue. Only the
-   * `RequestQueue` class changes these three fields.
+   * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue.
+   * Only the `RequestQueue` class changes these three fields.
    */
   lane: RequestList | null;
   before: PendingRequest | null;
@@ -168,8 +185,8 @@ export type RequestResult = {
 );
 
 /**
- * Resolves or rejects the caller's promise. Does nothing for a request that the engine itself made, because its
- * callback has already run.
+ * Resolves or rejects the caller's promise. Does nothing for a request that the engine itself made, because
+ * its callback has already run.
  */
 export function settleCallerPromise(settlement: RequestResult): void {
   const { receiver } = settlement;
@@ -178,7 +195,10 @@ export function settleCallerPromise(settlement: RequestResult): void {
   else receiver.reject(settlement.error, settlement.node);
 }
 
-/** Returns the key that the request writes; null unless it writes a single key. The result is cached in the request. */
+/**
+ * Returns the key that the request writes; null unless it writes a single key. The result is cached in the
+ * request.
+ */
 export function writtenKeyOf(request: PendingRequest): string | null {
   if (request.key === undefined) {
     const key = request.payload.kind === 'write' ? peekKey(request.payload.operation) : null;
@@ -219,7 +239,10 @@ function sessionFields(
 
 const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'historical', 'txn']);
 
-/** Whether the response has the type and shape that the request expects. If not, the node has violated the protocol. */
+/**
+ * Whether the response has the type and shape that the request expects. If not, the node has violated the
+ * protocol.
+ */
 export function matchesRequest(request: PendingRequest, message: NodeResponse): boolean {
   const { payload } = request;
   if (payload.kind !== 'read') return payload.kind !== 'connect' && message.type === 'writeResponse';

@@ -1,10 +1,11 @@
 /**
- * Detects a cluster that has gone back in time under the same cluster id, as it does when its data directories are
- * replaced by older copies. A write or a linearizable read takes effect after it was first sent. So its response has at
- * least the highest revision that the client had seen by then, even if it is the stored response to an earlier attempt.
+ * Detects a cluster that has gone back in time under the same cluster id, as it does when its data
+ * directories are replaced by older copies. A write or a linearizable read takes effect after it was first
+ * sent. So its response has at least the highest revision that the client had seen by then, even if it is the
+ * stored response to an earlier attempt.
  *
- * A write would reveal this only after it was applied. So a client that has lost all its connections asks for the
- * revision before it writes again:
+ * A write would reveal this only after it was applied. So a client that has lost all its connections asks for
+ * the revision before it writes again:
  *
  *   trusted    ──► unverified   the client connects again, after it had no connection
  *   unverified ──► verifying    the client has submitted `REVISION_READ`

@@ -16,8 +16,8 @@ export interface UsableConnections {
   /** The highest term for which any connected node reports a leader. */
   readonly term: number;
   /**
-   * The one connection that writes use, so that they stay in order. It leads to the leader or to a node that forwards
-   * to the leader. Null if there is no such connection.
+   * The one connection that writes use, so that they stay in order. It leads to the leader or to a node that
+   * forwards to the leader. Null if there is no such connection.
    */
   readonly writeLink: NodeConnection | null;
 }
@@ -40,10 +40,11 @@ export function computeRoutes(
 /**
  * Chooses the connection for a request, or returns null if the request must wait.
  *
- * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits, because
- * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
- * `routes.writeLink`. Local and bounded reads go to the least busy of the nearest nodes that have room, and all other
- * requests to the least busy node. Both avoid degraded disks, because a node responds only after its own sync.
+ * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits,
+ * because other nodes would only forward it to the leader. If the leader is not available, a write goes to
+ * the forwarding node `routes.writeLink`. Local and bounded reads go to the least busy of the nearest nodes
+ * that have room, and all other requests to the least busy node. Both avoid degraded disks, because a node
+ * responds only after its own sync.
  */
 export function chooseConnection(request: PendingRequest, routes: UsableConnections): NodeConnection | null {
   const { leader, writeLink } = routes;
@@ -59,8 +60,9 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
 }
 
 /**
- * Whether a pending request may be resent to another node. A write without a session must stay, because it could be
- * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
+ * Whether a pending request may be resent to another node. A write without a session must stay, because it
+ * could be applied twice. A write that was sent to the leader stays too, because another node would only
+ * forward it there.
  */
 export function canResendToOtherNode(
   request: PendingRequest,
@@ -82,9 +84,9 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
 }
 
 /**
- * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's watches. Ties
- * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it rejects
- * watches or its disk is degraded.
+ * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's
+ * watches. Ties are broken at random, to spread clients over the nodes. A watch that prefers the leader gets
+ * it, unless it rejects watches or its disk is degraded.
  */
 export function chooseWatchConnection(
   { avoid, terms }: OpenWatch,

@@ -1,15 +1,15 @@
 /**
  * Assigns sequence numbers to the writes of one session. The cluster stores the response to each write for
- * deduplication, until the client acknowledges the response. Acknowledgements are cumulative and are sent with later
- * writes, and with the renewals of the session:
+ * deduplication, until the client acknowledges the response. Acknowledgements are cumulative and are sent
+ * with later writes, and with the renewals of the session:
  *
  *   1 … through      completed, so their responses can be acknowledged
  *   through + 1 …    still in flight, or completed out of order
  *
- * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its outcome.
- * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
- * cluster stores too many responses, those before the rejected write are acknowledged. Their outcomes can then no
- * longer be looked up.
+ * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its
+ * outcome. There are two exceptions. If the session runs out of sequence numbers, the oldest such write is
+ * acknowledged. If the cluster stores too many responses, those before the rejected write are acknowledged.
+ * Their outcomes can then no longer be looked up.
  */
 import type { Millis } from '../../../base/clock.ts';
 import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_IN_FLIGHT_WRITES } from '../rules/timeouts-and-limits.ts';
@@ -27,13 +27,13 @@ export class SequenceWindow {
   readonly #unknown = new Map<number, number>();
   #sendCount = 0;
   /**
-   * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many responses
-   * for this session.
+   * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many
+   * responses for this session.
    */
   #window = MAX_IN_FLIGHT_WRITES;
   /**
-   * The highest sequence number in use when the limit of writes in flight (`#window`) was last halved. Writes up to
-   * this number were sent under the old limit, so their rejections do not halve it again.
+   * The highest sequence number in use when the limit of writes in flight (`#window`) was last halved. Writes
+   * up to this number were sent under the old limit, so their rejections do not halve it again.
    */
   #shrunkThrough = 0;
 
@@ -42,9 +42,9 @@ export class SequenceWindow {
   }
 
   /**
-   * Whether another write can get a sequence number. If all numbers in the session's window are in use, that is still
-   * possible when the oldest number belongs to a write that failed with outcome `unknown`. `take` then releases that
-   * number.
+   * Whether another write can get a sequence number. If all numbers in the session's window are in use, that
+   * is still possible when the oldest number belongs to a write that failed with outcome `unknown`. `take`
+   * then releases that number.
    */
   get hasFree(): boolean {
     return this.#inFlightCount < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
@@ -59,16 +59,19 @@ export class SequenceWindow {
     return this.#next - 1;
   }
 
-  /** Whether any write has failed with outcome `unknown`, so that a caller may still look it up with `db.resolve`. */
+  /**
+   * Whether any write has failed with outcome `unknown`, so that a caller may still look it up with
+   * `db.resolve`.
+   */
   get hasUnknown(): boolean {
     return this.#unknown.size > 0;
   }
 
   /**
-   * Handles a write that was rejected because the cluster stores too many responses for this session. Halves the limit
-   * of writes in flight, to a minimum of one. Also stops tracking the earlier writes with outcome `unknown`, so that
-   * the cluster can drop their responses. It keeps those that failed after the rejected attempt (`sendNumber`) was sent,
-   * because their callers may have had no time to call `db.resolve`.
+   * Handles a write that was rejected because the cluster stores too many responses for this session. Halves
+   * the limit of writes in flight, to a minimum of one. Also stops tracking the earlier writes with outcome
+   * `unknown`, so that the cluster can drop their responses. It keeps those that failed after the rejected
+   * attempt (`sendNumber`) was sent, because their callers may have had no time to call `db.resolve`.
    */
   shrinkWindow(sequence: number, sendNumber: number): void {
     for (const [unknown, sendCount] of this.#unknown) {
@@ -90,8 +93,8 @@ export class SequenceWindow {
   }
 
   /**
-   * Records that the outcome of a write is known, so the cluster may drop its stored response. Also raises the limit of
-   * writes in flight by one.
+   * Records that the outcome of a write is known, so the cluster may drop its stored response. Also raises
+   * the limit of writes in flight by one.
    */
   settled(sequence: number, responseBytes: number): void {
     this.#markAcknowledgeable(sequence, responseBytes);
@@ -103,12 +106,16 @@ export class SequenceWindow {
     this.#markAcknowledgeable(sequence);
   }
 
-  /** Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`. */
+  /**
+   * Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`.
+   */
   unknown(sequence: number): void {
     if (sequence > this.#through) this.#unknown.set(sequence, this.#sendCount);
   }
 
-  /** Counts a write with outcome `unknown` as in flight again. Returns false if `sequence` is no such write. */
+  /**
+   * Counts a write with outcome `unknown` as in flight again. Returns false if `sequence` is no such write.
+   */
   resume(sequence: number): boolean {
     return this.#unknown.delete(sequence);
   }
@@ -126,9 +133,9 @@ export class SequenceWindow {
   }
 
   /**
-   * The cluster stores the response to each write until the client acknowledges it. Returns the acknowledgement to send
-   * with the write numbered `sequence`: n acknowledges all responses up to `sequence - n`. Null if there is none to
-   * acknowledge.
+   * The cluster stores the response to each write until the client acknowledges it. Returns the
+   * acknowledgement to send with the write numbered `sequence`: n acknowledges all responses up to
+   * `sequence - n`. Null if there is none to acknowledge.
    */
   ackOffset(sequence: number): number | null {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
@@ -147,8 +154,8 @@ export class SequenceWindow {
   }
 
   /**
-   * Records that a request carries the acknowledgement, and returns the last acknowledged number. If that request is
-   * lost, the next write or renewal repeats the acknowledgement.
+   * Records that a request carries the acknowledgement, and returns the last acknowledged number. If that
+   * request is lost, the next write or renewal repeats the acknowledgement.
    */
   takeAck(): number {
     this.#freeableBytes = 0;
@@ -188,8 +195,9 @@ export class WriteSequence {
   }
 
   /**
-   * The cluster stores the response to each write until the client acknowledges it. Returns the acknowledgement to send
-   * with this write: n acknowledges all responses up to `this.sequence - n`. Null if there is none to acknowledge.
+   * The cluster stores the response to each write until the client acknowledges it. Returns the
+   * acknowledgement to send with this write: n acknowledges all responses up to `this.sequence - n`. Null if
+   * there is none to acknowledge.
    */
   ackOffset(): number | null {
     return this.#sequences.ackOffset(this.sequence);

@@ -6,8 +6,8 @@ import { clampTtl, storeNamespace } from '../store-keys.ts';
 /** The options of a {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
   /**
-   * The prefix of the counters, including its separator. Limiters with the same prefix share their counters, so give
-   * each limiter its own. `resetAll` deletes all keys with this prefix.
+   * The prefix of the counters, including its separator. Limiters with the same prefix share their counters,
+   * so give each limiter its own. `resetAll` deletes all keys with this prefix.
    *
    * @defaultValue `'limits/'`
    */
@@ -23,8 +23,8 @@ export interface RateLimitWindow {
 }
 
 /**
- * A store for `express-rate-limit`, with fixed windows. Each client has one counter, which its first request creates
- * and which expires after `windowMs`.
+ * A store for `express-rate-limit`, with fixed windows. Each client has one counter, which its first request
+ * creates and which expires after `windowMs`.
  *
  * @example
  * ```ts
@@ -81,8 +81,8 @@ export class RateLimitStore {
   }
 
   /**
-   * Subtracts a request, for `skipSuccessfulRequests` and `skipFailedRequests`. The call never rejects: if the write
-   * fails, the request stays counted.
+   * Subtracts a request, for `skipSuccessfulRequests` and `skipFailedRequests`. The call never rejects: if
+   * the write fails, the request stays counted.
    *
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */

@@ -1,4 +1,7 @@
-/** `quorate/express-session`: a session store. It is a separate entry point because it imports `express-session`. */
+/**
+ * `quorate/express-session`: a session store. It is a separate entry point because it imports
+ * `express-session`.
+ */
 import { callbackify } from 'node:util';
 import { type SessionData, Store } from 'express-session';
 
@@ -15,8 +18,8 @@ export interface SessionStoreOptions {
    */
   readonly prefix?: string | undefined;
   /**
-   * The TTL in milliseconds of a session whose cookie has no `maxAge` or `expires`; from 1 to 2^40. Each request of the
-   * session restarts it.
+   * The TTL in milliseconds of a session whose cookie has no `maxAge` or `expires`; from 1 to 2^40. Each
+   * request of the session restarts it.
    *
    * @defaultValue one day
    */
@@ -26,8 +29,8 @@ export interface SessionStoreOptions {
 const DEFAULT_TTL_MS = 24 * 3_600_000;
 
 /**
- * A store for `express-session`. Each session is one key with a JSON value, and expires with its cookie. A failed call
- * passes its `QuorateError` to the callback.
+ * A store for `express-session`. Each session is one key with a JSON value, and expires with its cookie. A
+ * failed call passes its `QuorateError` to the callback.
  *
  * @example
  * ```ts
@@ -81,7 +84,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Extends a session to the expiry of its cookie, without changing its data. A destroyed session stays destroyed.
+   * Extends a session to the expiry of its cookie, without changing its data. A destroyed session stays
+   * destroyed.
    *
    * @param id - The session ID.
    * @param session - The session, whose cookie determines the new TTL.

@@ -14,8 +14,8 @@ export interface KeyvStoreOptions {
 }
 
 /**
- * A storage adapter for Keyv, which serializes the values. Keyv stores its namespace in the adapter, so each Keyv
- * instance needs an adapter of its own.
+ * A storage adapter for Keyv, which serializes the values. Keyv stores its namespace in the adapter, so each
+ * Keyv instance needs an adapter of its own.
  *
  * @example
  * ```ts
@@ -42,14 +42,17 @@ export class KeyvStore {
   }
 
   /**
-   * The keys of the Keyv namespace. The prefix that Keyv adds to a key cannot separate namespaces: `useKeyPrefix` turns
-   * it off, and `a:` also matches the keys of the namespace `a:b`.
+   * The keys of the Keyv namespace. The prefix that Keyv adds to a key cannot separate namespaces:
+   * `useKeyPrefix` turns it off, and `a:` also matches the keys of the namespace `a:b`.
    */
   get #keys(): Namespace {
     return this.#root.namespace(`${encodeURIComponent(this.namespace ?? '')}/`);
   }
 
-  /** Ignores a listener. Keyv requires this method, but the adapter reports errors by rejecting the failed call. */
+  /**
+   * Ignores a listener. Keyv requires this method, but the adapter reports errors by rejecting the failed
+   * call.
+   */
   on(): this {
     return this;
   }
@@ -70,7 +73,8 @@ export class KeyvStore {
    *
    * @param key - The key, as Keyv passes it.
    * @param value - The serialized value.
-   * @param ttlMs - The TTL in milliseconds, which is clamped to the range from 1 to 2^40. By default the key does not expire.
+   * @param ttlMs - The TTL in milliseconds, which is clamped to the range from 1 to 2^40. By default the key
+   *   does not expire.
    */
   async set(key: string, value: string, ttlMs?: number): Promise<void> {
     await this.#keys.put(key, value, typeof ttlMs === 'number' ? { ttlMs: clampTtl(ttlMs) } : {});

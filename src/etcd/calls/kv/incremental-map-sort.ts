@@ -4,8 +4,8 @@ import type { CallContext } from '../../contract/call-context.ts';
 const STEP_ITEMS = 1_024;
 
 /**
- * Calls `convert` on one slice of the list at a time and concatenates the results. Lets other work run between the
- * slices.
+ * Calls `convert` on one slice of the list at a time and concatenates the results. Lets other work run
+ * between the slices.
  */
 export async function mapIncrementally<Item, Result>(
   items: readonly Item[],
@@ -21,7 +21,9 @@ export async function mapIncrementally<Item, Result>(
   return results;
 }
 
-/** A stable merge sort that returns a new array, like `toSorted`, but lets other work run between its steps. */
+/**
+ * A stable merge sort that returns a new array, like `toSorted`, but lets other work run between its steps.
+ */
 export async function sortIncrementally<Item extends object>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,

@@ -10,8 +10,8 @@ export const RECORD_OVERHEAD_BYTES = 256;
 const TO_THE_END: Bytes = new Uint8Array(0);
 
 /**
- * Converts etcd's `key` and `range_end` to a key range. An empty `end` selects only `key`. An `end` of one zero byte
- * selects all keys from `key` on. Returns null if no key can lie in the range.
+ * Converts etcd's `key` and `range_end` to a key range. An empty `end` selects only `key`. An `end` of one
+ * zero byte selects all keys from `key` on. Returns null if no key can lie in the range.
  */
 export function toKeyRange(key: Bytes, end: Bytes): KeyRange | null {
   if (key.length === 0) throw etcdError('emptyKey');

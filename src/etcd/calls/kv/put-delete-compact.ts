@@ -29,7 +29,8 @@ import { RevisionReader } from './revision-reader.ts';
 type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 
 /**
- * Sends a write operation to the node and returns its response. Throws if the write failed or its outcome is unknown.
+ * Sends a write operation to the node and returns its response. Throws if the write failed or its outcome is
+ * unknown.
  */
 export async function executeWrite<Type extends SuccessResponse['type']>(
   {
@@ -93,9 +94,10 @@ export async function deleteRange(
 }
 
 /**
- * Runs an operation so that its result has the records that the client wants. The result of a log entry has a size
- * limit, beyond which the operation fails and changes nothing. It is then run without them, and the caller reads them
- * from history. That is not the first choice, because it is slower, and a compaction can come in between.
+ * Runs an operation so that its result has the records that the client wants. The result of a log entry has a
+ * size limit, beyond which the operation fails and changes nothing. It is then run without them, and the
+ * caller reads them from history. That is not the first choice, because it is slower, and a compaction can
+ * come in between.
  */
 export async function runWithResultSizeFallback<T>(run: (hasRecords: boolean) => Promise<T>): Promise<T> {
   try {
@@ -119,8 +121,8 @@ export async function compact(
 ): Promise<PartialMessage<MessageOf<typeof CompactionResponse>>> {
   call.actions().requireAdminPermission('compact');
   if (revision <= 0) throw etcdError('compacted');
-  // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept the
-  // current revision plus one.
+  // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept
+  // the current revision plus one.
   await new RevisionReader(call, { at: revision, isSerializable: false }).checkRevision();
   const response = await executeWrite(call, { type: 'compact', revision });
   return { header: responseHeader(call, response) };

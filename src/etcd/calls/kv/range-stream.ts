@@ -1,6 +1,7 @@
 /**
- * Implements `KV.RangeStream` of etcd 3.7. Merged, its responses equal the response of `KV.Range`. Each has one page of
- * records, and the last has the header, `more` and `count`. A page is read when the client has taken the one before.
+ * Implements `KV.RangeStream` of etcd 3.7. Merged, its responses equal the response of `KV.Range`. Each has
+ * one page of records, and the last has the header, `more` and `count`. A page is read when the client has
+ * taken the one before.
  */
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../../contract/etcd-errors.ts';

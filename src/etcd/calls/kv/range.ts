@@ -127,7 +127,10 @@ async function scanInKeyOrder(scan: RangeScan): Promise<ScanOutcome> {
   return { kvs: memory.stream(() => source.pages(keys, { ...options, maxRecords: limit }), convert), found };
 }
 
-/** Sorts the records in memory. Values for which there is no room are dropped, and read again for the response. */
+/**
+ * Sorts the records in memory. Values for which there is no room are dropped, and read again for the
+ * response.
+ */
 async function scanAndSort(scan: RangeScan, request: RangeRequest): Promise<ScanOutcome> {
   const { source, keys, options, limit, convert, memory } = scan;
   const needsValues = request.sort_target === 'VALUE';
@@ -190,8 +193,8 @@ async function* readAgain(
 }
 
 /**
- * Whether the limit is applied before sorting. If a request has no sort order and no revision filter, etcd reads only
- * the first `limit + 1` keys, and then sorts those by `sort_target`.
+ * Whether the limit is applied before sorting. If a request has no sort order and no revision filter, etcd
+ * reads only the first `limit + 1` keys, and then sorts those by `sort_target`.
  */
 function limitsBeforeSorting(request: RangeRequest): boolean {
   return request.sort_order === 'NONE' && !hasRevisionFilter(request);
@@ -204,8 +207,8 @@ export function hasRevisionFilter(request: RangeRequest): boolean {
 }
 
 /**
- * Whether a record passes the request's filters on create and mod revision. A maximum of 0 means no limit, and a
- * negative maximum matches no record.
+ * Whether a record passes the request's filters on create and mod revision. A maximum of 0 means no limit,
+ * and a negative maximum matches no record.
  */
 function matchesRevisionFilter({ modRevision, createRevision }: KvRecord, request: RangeRequest): boolean {
   const { min_mod_revision: minMod, max_mod_revision: maxMod } = request;

@@ -1,4 +1,7 @@
-/** Decides which records of a response stay in memory until it is sent. The others are read again then (streamed.ts). */
+/**
+ * Decides which records of a response stay in memory until it is sent. The others are read again then
+ * (streamed.ts).
+ */
 import type { KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CallContext } from '../../contract/call-context.ts';
 import { EtcdError, GRPC } from '../../contract/etcd-errors.ts';
@@ -68,8 +71,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Returns records that are read while the response is sent. A page counts as unsent until the next one is needed, so
-   * the node responds to the client's reads only as fast as the client takes the responses.
+   * Returns records that are read while the response is sent. A page counts as unsent until the next one is
+   * needed, so the node responds to the client's reads only as fast as the client takes the responses.
    */
   stream<Item>(
     pages: () => AsyncIterable<readonly KvRecord[]>,

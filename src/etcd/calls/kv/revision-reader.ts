@@ -1,6 +1,6 @@
 /**
- * Reads a consistent view of the store at one revision. Quorate returns a range in pages, but etcd clients expect a
- * single response. All later pages are therefore read at the same revision as the first page.
+ * Reads a consistent view of the store at one revision. Quorate returns a range in pages, but etcd clients
+ * expect a single response. All later pages are therefore read at the same revision as the first page.
  */
 import type {
   AnyQueryResult,
@@ -46,8 +46,8 @@ interface RevisionReaderOptions {
   /** A revision that the node is already known to have applied. */
   readonly minRevision?: number;
   /**
-   * True if the call has already changed keys. The client must then not retry it, so a failed read is reported as a
-   * timeout, after which etcd's clients do not retry a write.
+   * True if the call has already changed keys. The client must then not retry it, so a failed read is
+   * reported as a timeout, after which etcd's clients do not retry a write.
    */
   readonly isAfterWrite?: boolean;
 }
@@ -58,8 +58,8 @@ export class RevisionReader implements RecordSource {
   #at: number;
   readonly #isAfterWrite: boolean;
   /**
-   * The store's revision at the first read, or `minRevision`. It is the revision in the response header, from which a
-   * client starts its watch, so it must not move on while the pages of an older state are read.
+   * The store's revision at the first read, or `minRevision`. It is the revision in the response header, from
+   * which a client starts its watch, so it must not move on while the pages of an older state are read.
    */
   revision: number;
   term = 0;
@@ -161,7 +161,8 @@ export class RevisionReader implements RecordSource {
     const isPlain = this.#at === CURRENT_REVISION && filter === undefined;
     const { result, revision, term } = await this.#call.link.read({
       timeoutMs: this.#call.timeoutMs,
-      // Only the first read has to be linearizable. It fixes the revision, so later reads can use local state.
+      // Only the first read has to be linearizable. It fixes the revision, so later reads can use local
+      // state.
       level: this.#isSerializable || this.revision > 0 ? 'local' : 'linearizable',
       minRevision: this.revision,
       query: isPlain ? read : { type: 'historical', revision: this.#at, read, filter },
@@ -173,7 +174,9 @@ export class RevisionReader implements RecordSource {
   }
 }
 
-/** Returns the part of the range that remains to be scanned: the keys after `last`, or before it if `reverse`. */
+/**
+ * Returns the part of the range that remains to be scanned: the keys after `last`, or before it if `reverse`.
+ */
 function remainingRange({ start, end }: KeyRange, last: Bytes, reverse: boolean): KeyRange {
   return reverse ? { start, end: last } : { start: Buffer.concat([last, Buffer.of(0)]), end };
 }

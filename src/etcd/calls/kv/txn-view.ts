@@ -1,7 +1,7 @@
 /**
- * Reads the records that a step of a transaction saw, after the transaction has been applied. A transaction changes a
- * key at most once. So the step saw the keys that earlier steps wrote as they are at the transaction's revision, and
- * all other keys as they were one revision before.
+ * Reads the records that a step of a transaction saw, after the transaction has been applied. A transaction
+ * changes a key at most once. So the step saw the keys that earlier steps wrote as they are at the
+ * transaction's revision, and all other keys as they were one revision before.
  */
 import type { Bytes, KeyRange, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import { rangesOverlap } from './key-ranges.ts';
@@ -16,7 +16,10 @@ interface Interval {
 interface TxnViewParts {
   readonly before: RecordSource;
   readonly after: RecordSource;
-  /** Returns the keys and ranges that the earlier steps wrote. A list for each of many steps would take much memory. */
+  /**
+   * Returns the keys and ranges that the earlier steps wrote. A list for each of many steps would take much
+   * memory.
+   */
   readonly written: () => readonly KeyRange[];
 }
 

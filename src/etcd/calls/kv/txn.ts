@@ -1,9 +1,9 @@
 /**
  * Implements etcd's method `KV.Txn`. Each etcd operation becomes one step of a Quorate transaction.
  *
- * The records of a range can be too large for the result of a transaction. So the transaction only counts its keys, and
- * the adapter then reads the records from history (txn-view.ts). It does the same for single keys and previous records
- * if the result has no room for them.
+ * The records of a range can be too large for the result of a transaction. So the transaction only counts its
+ * keys, and the adapter then reads the records from history (txn-view.ts). It does the same for single keys
+ * and previous records if the result has no room for them.
  */
 
 import { hasType } from '../../../base/has-type.ts';
@@ -38,7 +38,9 @@ import { ResponseMemory } from './response-memory.ts';
 import { type RecordSource, RevisionReader } from './revision-reader.ts';
 import { TxnView } from './txn-view.ts';
 
-/** The memory of an operation or comparison while its transaction runs: decoded, converted, and its response. */
+/**
+ * The memory of an operation or comparison while its transaction runs: decoded, converted, and its response.
+ */
 const ITEM_BYTES = 1_024;
 /** The number of operations that are converted before other work may run. */
 const ITEMS_PER_STEP = 512;
@@ -74,7 +76,10 @@ function countItems({ compare, success, failure }: schema.TxnRequest): number {
   return items;
 }
 
-/** Whether the step at which a transaction has failed, such as `do[1].otherwise[0]`, reads a negative revision. */
+/**
+ * Whether the step at which a transaction has failed, such as `do[1].otherwise[0]`, reads a negative
+ * revision.
+ */
 function isCausedByNegativeRevision(error: unknown, request: schema.TxnRequest): boolean {
   if (!QuorateError.is(error) || error.code !== 'FUTURE_REVISION') return false;
   let op: Partial<schema.RequestOp> | undefined = { request_txn: request };
@@ -84,7 +89,9 @@ function isCausedByNegativeRevision(error: unknown, request: schema.TxnRequest):
   return (op?.request_range?.revision ?? 0) < 0;
 }
 
-/** Whether all operations are serializable reads. As in etcd, the node may then respond from its local state. */
+/**
+ * Whether all operations are serializable reads. As in etcd, the node may then respond from its local state.
+ */
 function isSerializable({ success, failure }: schema.TxnRequest): boolean {
   return [...success, ...failure].every((op) => op.request_range?.serializable === true);
 }
@@ -129,7 +136,8 @@ function toComparison(compare: schema.Compare): Compare {
   const operator = OPERATORS[compare.result];
   const operand = toOperand(compare);
   if (!('number' in operand) || operand.number >= 0) return { target, operator, operand };
-  // The node takes no negative numbers. Every version and revision lies above them, and below the highest number.
+  // The node takes no negative numbers. Every version and revision lies above them, and below the highest
+  // number.
   return { target, operator: MIRRORED[operator], operand: { ...operand, number: Number.MAX_SAFE_INTEGER } };
 }
 
@@ -168,9 +176,9 @@ function toWriteStep({
 }
 
 /**
- * Converts a range read to a transaction step. For a range of several keys, the step only counts the keys, and the
- * adapter fetches the records after the transaction. The count is there so that the transaction fails if the client may
- * not read the range, or if the requested revision is unavailable.
+ * Converts a range read to a transaction step. For a range of several keys, the step only counts the keys,
+ * and the adapter fetches the records after the transaction. The count is there so that the transaction fails
+ * if the client may not read the range, or if the requested revision is unavailable.
  */
 function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, hasRecords: boolean): TxnStep {
   const range = toKeyRangeOrEmpty(key, end);
@@ -178,8 +186,8 @@ function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, has
     range.end === null && hasRecords
       ? ({ type: 'get', keys: [key] } as const)
       : ({ type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true } as const);
-  // In a transaction, etcd calls a revision below -1 compacted, if that branch is taken. The highest revision makes the
-  // step fail, and `txn` replaces the error.
+  // In a transaction, etcd calls a revision below -1 compacted, if that branch is taken. The highest revision
+  // makes the step fail, and `txn` replaces the error.
   if (revision < -1) return { type: 'historical', revision: Number.MAX_SAFE_INTEGER, read: step };
   return revision > 0 ? { type: 'historical', revision, read: step } : step;
 }
@@ -345,12 +353,13 @@ function requireStepResult<Type extends StepResult['type']>(
   throw new QuorateError('INTERNAL', `unexpected response to a transaction operation: ${result?.type}`);
 }
 
-// Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice is not
-// detected here, but by the state machine.
+// Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice
+// is not detected here, but by the state machine.
 
 /**
- * Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid. `maxOps` limits
- * each of its three lists. For a nested transaction, the limit is reduced by the length of its parent's longest list.
+ * Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid.
+ * `maxOps` limits each of its three lists. For a nested transaction, the limit is reduced by the length of
+ * its parent's longest list.
  */
 function validateTxn({ compare, success, failure }: TxnRequest, maxOps: number): EtcdError | null {
   const left = maxOps - Math.max(compare.length, success.length, failure.length);

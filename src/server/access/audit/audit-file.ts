@@ -1,8 +1,9 @@
 /**
  * Writes the audit log to a dedicated file. The file is opened for each batch of lines, so it may be renamed,
- * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are buffered up to a
- * limit. Further lines are dropped and counted for each principal, and the node keeps running. The limit depends on the
- * line, so that a principal that floods the audit log loses only its own writes and rejections:
+ * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are
+ * buffered up to a limit. Further lines are dropped and counted for each principal, and the node keeps
+ * running. The limit depends on the line, so that a principal that floods the audit log loses only its own
+ * writes and rejections:
  *
  *   a line                                          is dropped when this much waits
  *   of a principal with more than 64 KiB waiting    4 MiB
@@ -60,7 +61,9 @@ export class AuditFile {
   /** True if the last line in the file is incomplete, which happens after a full disk or a crash. */
   #hasPartialLine = false;
   #dropped = 0;
-  /** For each principal, the number of dropped records whose loss has not been noted in the audit file yet. */
+  /**
+   * For each principal, the number of dropped records whose loss has not been noted in the audit file yet.
+   */
   readonly #unreportedDrops = new Map<string, number>();
   #writeError: string | null = null;
   #isWriting = false;
@@ -134,7 +137,8 @@ export class AuditFile {
     const name = counterKeyFor(principal, this.#unreportedDrops);
     const before = this.#unreportedDrops.get(name) ?? 0;
     this.#unreportedDrops.set(name, before + 1);
-    // Name the principal in the log immediately, because the node may exit before the file can be written again.
+    // Name the principal in the log immediately, because the node may exit before the file can be written
+    // again.
     if (before > 0) return;
     const reason = this.#writeError ?? 'the disk is too slow';
     this.#options.log.error({ file: this.#path, principal: name }, `dropping audit log records: ${reason}`);
@@ -158,7 +162,9 @@ export class AuditFile {
     this.#isWriting = false;
   }
 
-  /** Opens the file and appends all buffered lines, including those that were added while it was being opened. */
+  /**
+   * Opens the file and appends all buffered lines, including those that were added while it was being opened.
+   */
   async #append(): Promise<void> {
     await using file = await open(this.#path, APPEND, OWNER_ONLY);
     const found = await file.stat();
@@ -179,8 +185,8 @@ export class AuditFile {
   }
 
   /**
-   * Removes the completely written lines from the buffer. A partly written line stays in the buffer and is retried as a
-   * whole, because the next attempt may write to a new file.
+   * Removes the completely written lines from the buffer. A partly written line stays in the buffer and is
+   * retried as a whole, because the next attempt may write to a new file.
    */
   #removeWritten(bytes: number): void {
     let rest = this.#hasPartialLine && bytes > 0 ? bytes - 1 : bytes;
@@ -208,8 +214,8 @@ export class AuditFile {
   }
 
   /**
-   * Called after a successful write. If records were dropped, logs their number, and adds that of each principal to the
-   * audit file.
+   * Called after a successful write. If records were dropped, logs their number, and adds that of each
+   * principal to the audit file.
    */
   #onWriteSucceeded(): void {
     if (this.#writeError !== null) this.#options.log.info({ file: this.#path }, 'audit log writes resumed');

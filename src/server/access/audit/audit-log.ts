@@ -7,8 +7,8 @@ import { AuditFile } from './audit-file.ts';
 import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
 
 /**
- * Opens the audit log. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
- * reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
+ * Opens the audit log. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are
+ * also reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
  */
 export async function openAuditLog(
   { id, auditFile }: Pick<NodeSettings, 'id' | 'auditFile'>,

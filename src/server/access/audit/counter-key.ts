@@ -4,9 +4,9 @@ import type { AuditRecord } from '../../runtime/host/audit.ts';
 const MAX_PRINCIPALS = 1_000;
 
 /**
- * Returns the name under which a table counts the records of a principal. A principal with a certificate or token
- * always keeps its own: an operator limits their number, but a client can fill the table with addresses in order to
- * hide among them.
+ * Returns the name under which a table counts the records of a principal. A principal with a certificate or
+ * token always keeps its own: an operator limits their number, but a client can fill the table with addresses
+ * in order to hide among them.
  */
 export function counterKeyFor(
   principal: AuditRecord['principal'],

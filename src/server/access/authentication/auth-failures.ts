@@ -1,6 +1,6 @@
 /**
- * Counts and audits requests without an accepted credential. Logs them occasionally, and also the requests that were
- * rejected for their `Host` or `Origin`.
+ * Counts and audits requests without an accepted credential. Logs them occasionally, and also the requests
+ * that were rejected for their `Host` or `Origin`.
  */
 import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { AuditRecord, AuditSink } from '../../runtime/host/audit.ts';
@@ -9,7 +9,9 @@ import type { Logger } from '../../runtime/host/logger.ts';
 
 /** Each kind of warning is logged at most once in this many checks (about one check a second). */
 const POLLS_BETWEEN_WARNINGS = 30;
-/** The most warnings about names in one such period. Anyone who reaches a port can send any number of names. */
+/**
+ * The most warnings about names in one such period. Anyone who reaches a port can send any number of names.
+ */
 const MAX_UNKNOWN_NAMES = 5;
 
 export class AuthFailureLog {
@@ -53,7 +55,10 @@ export class AuthFailureLog {
     this.#last = `${address}: ${message}`;
   }
 
-  /** Logs why a `Host` or `Origin` was rejected, unless this name or too many others were logged in this period. */
+  /**
+   * Logs why a `Host` or `Origin` was rejected, unless this name or too many others were logged in this
+   * period.
+   */
   recordUnknownName(message: string): void {
     if (this.#unknownNames.has(message) || this.#unknownNames.size >= MAX_UNKNOWN_NAMES) return;
     this.#unknownNames.add(message);
@@ -61,8 +66,8 @@ export class AuthFailureLog {
   }
 
   /**
-   * Logs a summary of the failed authentications since the last summary, if there were any. Call it at regular
-   * intervals; it logs at most once in 30 calls.
+   * Logs a summary of the failed authentications since the last summary, if there were any. Call it at
+   * regular intervals; it logs at most once in 30 calls.
    */
   logSummary(): void {
     this.#polls += 1;

@@ -1,7 +1,7 @@
 /**
- * Finds the user of a certificate, a token or a password in the replicated access rules. It knows no sockets, so the
- * simulator runs it too. As in etcd, a token or password counts before a certificate, and where no login is needed, a
- * credential that is not accepted is ignored.
+ * Finds the user of a certificate, a token or a password in the replicated access rules. It knows no sockets,
+ * so the simulator runs it too. As in etcd, a token or password counts before a certificate, and where no
+ * login is needed, a credential that is not accepted is ignored.
  */
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { AccessChange } from '../../../kv/access/changes.ts';
@@ -37,7 +37,9 @@ interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
   readonly logins: LoginLifetimesDeps;
-  /** Whether a present or former node has this name. Without it, only marked certificates count as a node's. */
+  /**
+   * Whether a present or former node has this name. Without it, only marked certificates count as a node's.
+   */
   readonly isNodeName?: (name: string) => boolean;
   /** Resolves when the node has applied every acknowledged write. Rejects if there is no leader. */
   readonly catchUp: (timeoutMs: number) => Promise<unknown>;
@@ -174,8 +176,9 @@ export class Authenticator implements AuthenticationService {
   }
 
   /**
-   * Returns a token for the user, or null if the user or the password is wrong. One of the user's access tokens works as
-   * a password too, and is returned as it is. Rejects with OVERLOADED after too many attempts.
+   * Returns a token for the user, or null if the user or the password is wrong. One of the user's access
+   * tokens works as a password too, and is returned as it is. Rejects with OVERLOADED after too many
+   * attempts.
    */
   async logIn(name: string, password: string, client: LoginClient): Promise<string | null> {
     // The user may have been added through another node a moment ago.

@@ -1,4 +1,6 @@
-/** Remembers the certificates and access tokens that clients use and that expire soon, for `quorate doctor`. */
+/**
+ * Remembers the certificates and access tokens that clients use and that expire soon, for `quorate doctor`.
+ */
 import { INCIDENT_WINDOW_MS } from '../../../admin/incidents.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { isCertificate, isRevoked } from '../../../kv/access/credentials.ts';
@@ -14,10 +16,16 @@ const MAX_CACHE_ENTRIES = 1_000;
 const MAX_LISTED = 20;
 
 export class ExpiringCredentials {
-  /** The last use by each user from each address, so a client that has renewed its credential is no longer listed. */
+  /**
+   * The last use by each user from each address, so a client that has renewed its credential is no longer
+   * listed.
+   */
   readonly #uses = new Map<string, { readonly identity: ClientIdentity; readonly atMs: number }>();
 
-  /** Returns when the caller must call again if the connection is still open. Times are milliseconds since 1970. */
+  /**
+   * Returns when the caller must call again if the connection is still open. Times are milliseconds
+   * since 1970.
+   */
   recordUse(identity: ClientIdentity, nowMs: number): number {
     const { principal, address, credential, validUntilMs } = identity;
     const warnFromMs = validUntilMs - EXPIRY_WARNING_MS;

@@ -1,7 +1,7 @@
 /**
- * The password hashes that wait. One runs at a time, because LevelDB needs the other threads of the pool. The address
- * that has the fewest waiting and recently failed ones goes first, and takes the place of another in a full queue. So
- * addresses that guess delay mostly each other.
+ * The password hashes that wait. One runs at a time, because LevelDB needs the other threads of the pool. The
+ * address that has the fewest waiting and recently failed ones goes first, and takes the place of another in
+ * a full queue. So addresses that guess delay mostly each other.
  */
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -13,7 +13,10 @@ import { addToCache } from './credential-cache.ts';
 export const MAX_QUEUED_HASHES = 128;
 export const MAX_QUEUED_HASHES_PER_ADDRESS = 32;
 export const MAX_WAIT_MS: Millis = 10_000;
-/** A hash counts against its address until it has a result other than null, or for this long after the earlier ones. */
+/**
+ * A hash counts against its address until it has a result other than null, or for this long after the earlier
+ * ones.
+ */
 const COUNTS_FOR_MS: Millis = 60_000;
 const MAX_COUNTS_FOR_MS: Millis = 600_000;
 

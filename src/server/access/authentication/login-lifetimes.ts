@@ -1,8 +1,10 @@
 /**
- * Keeps a login token valid on every node for `ttlMs` after its last use. Many of etcd's clients log in only once.
+ * Keeps a login token valid on every node for `ttlMs` after its last use. Many of etcd's clients log in only
+ * once.
  *
- * A token has its first expiry in it. A node that sees a use later than `ttlMs` before the expiry writes a new one to the
- * log (kv/access/login-table.ts). Each expiry includes `renewEveryMs` more, so the uses in that time need no write.
+ * A token has its first expiry in it. A node that sees a use later than `ttlMs` before the expiry writes a
+ * new one to the log (kv/access/login-table.ts). Each expiry includes `renewEveryMs` more, so the uses in
+ * that time need no write.
  */
 import { MAX_LOGINS } from '../../../kv/access/login-table.ts';
 import { MAX_RENEWED_LOGINS } from '../../../ops/access.ts';
@@ -24,7 +26,9 @@ export interface LoginLifetimesDeps {
 export class LoginLifetimes {
   readonly renewEveryMs: number;
   readonly #parts: LoginLifetimesDeps;
-  /** The uses that no stored expiry covers yet. They keep a token valid on this node, also without a majority. */
+  /**
+   * The uses that no stored expiry covers yet. They keep a token valid on this node, also without a majority.
+   */
   readonly #unstored = new Map<bigint, { readonly login: VerifiedLogin; readonly expiresAtMs: number }>();
   #isRenewing = false;
 

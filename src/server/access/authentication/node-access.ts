@@ -1,6 +1,7 @@
 /**
- * The access rules as this node last applied them. They outlast its Raft core and its process (stored-access.ts), so that
- * a node which replays its log, installs a snapshot or takes part in a recovery still knows its users.
+ * The access rules as this node last applied them. They outlast its Raft core and its process
+ * (stored-access.ts), so that a node which replays its log, installs a snapshot or takes part in a recovery
+ * still knows its users.
  */
 import type { Cancel } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
@@ -42,7 +43,10 @@ export class NodeAccess {
     this.hasTls = hasTls;
   }
 
-  /** null if the node has neither stored rules, nor had the cluster's state in this process (`NodeLoop.access`). */
+  /**
+   * null if the node has neither stored rules, nor had the cluster's state in this process
+   * (`NodeLoop.access`).
+   */
   get state(): AccessState | null {
     return this.#known.state;
   }

@@ -1,7 +1,8 @@
 /**
- * Limits the guesses of passwords. Results are cached, because HTTP clients send their password with every request, and
- * etcd's client for Go logs in for every stream. The cache responds even if many hashes are queued. A client that gets no quick
- * response learns that its guess is wrong, so each miss costs an attempt, also if it is never hashed:
+ * Limits the guesses of passwords. Results are cached, because HTTP clients send their password with every
+ * request, and etcd's client for Go logs in for every stream. The cache responds even if many hashes are
+ * queued. A client that gets no quick response learns that its guess is wrong, so each miss costs an attempt,
+ * also if it is never hashed:
  *
  *   the user has logged in   a miss costs                              when that is used up
  *   on this connection       the connection's login                    the next rows apply
@@ -10,7 +11,8 @@
  *   elsewhere, or never      that too, and an attempt that all such    without a shared attempt, even the right
  *                            addresses share for the user              password waits in the queue of hashes
  *
- * Repeating the same wrong password is free, so an application with an old password does not lock out the others on its machine.
+ * Repeating the same wrong password is free, so an application with an old password does not lock out the
+ * others on its machine.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
@@ -29,7 +31,10 @@ export const ATTEMPT_INTERVAL_MS: Millis = 2_000;
 export interface PasswordAttempt {
   readonly user: string;
   readonly password: string;
-  /** null if there is no such user, or the user has no password. The check then takes the usual time, and fails. */
+  /**
+   * null if there is no such user, or the user has no password. The check then takes the usual time, and
+   * fails.
+   */
   readonly hash: string | null;
   readonly client: LoginClient;
 }
@@ -43,14 +48,19 @@ export class PasswordVerifier {
   readonly #now: () => Millis;
   readonly #queue: HashQueue<PasswordKey | null>;
   readonly #salt = randomBytes(16);
-  /** By the id of the attempt, a keyed hash, so that they hold no password. Guesses cannot displace a right one. */
+  /**
+   * By the id of the attempt, a keyed hash, so that they hold no password. Guesses cannot displace a right
+   * one.
+   */
   readonly #right = new Map<string, PasswordKey>();
   readonly #wrong = new Map<string, null>();
   /** The id of each connection's last attempt, if that was right. */
   readonly #lastRight = new WeakMap<LoginClient['connection'], string>();
   /** The budgets of the pairs that have logged in. */
   readonly #knownPairs = new Map<string, AttemptBudget>();
-  /** All other budgets, by 16 bits of a keyed hash. None is evicted, or invented names could restore attempts. */
+  /**
+   * All other budgets, by 16 bits of a keyed hash. None is evicted, or invented names could restore attempts.
+   */
   readonly #budgets = new Map<number, AttemptBudget>();
 
   constructor(now: () => Millis) {

@@ -1,10 +1,11 @@
 /**
- * Hashes passwords. scrypt (RFC 7914) turns the password into the seed of an Ed25519 key (RFC 8032), and the hash is the
- * public half of that key:
+ * Hashes passwords. scrypt (RFC 7914) turns the password into the seed of an Ed25519 key (RFC 8032), and the
+ * hash is the public half of that key:
  *
  *   scrypt1$SALT$PUBLIC-KEY        both in base64url
  *
- * So a node that is given the password can sign a login token, and every node can check it with the hash alone.
+ * So a node that is given the password can sign a login token, and every node can check it with the hash
+ * alone.
  */
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, scrypt } from 'node:crypto';
 import { once } from 'node:events';
@@ -46,14 +47,18 @@ export async function derivePasswordKey(
   return { hash: `${SCHEME}$${salt}$${x}`, privateKey };
 }
 
-/** Returns null if the password is wrong. For a hash of bcrypt, the key has a new hash, which should replace it. */
+/**
+ * Returns null if the password is wrong. For a hash of bcrypt, the key has a new hash, which should replace
+ * it.
+ */
 export async function verifyPassword(password: string, hash: string): Promise<PasswordKey | null> {
   const [scheme, salt] = hash.split('$');
   if (scheme !== SCHEME) {
     return (await matchesBcrypt(password, hash)) ? await derivePasswordKey(password) : null;
   }
   const key = await derivePasswordKey(password, salt);
-  // The time of this comparison reveals nothing: without the salt, a client cannot choose the bytes that are compared.
+  // The time of this comparison reveals nothing: without the salt, a client cannot choose the bytes that are
+  // compared.
   return key.hash === hash ? key : null;
 }
 

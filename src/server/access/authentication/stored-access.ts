@@ -1,6 +1,7 @@
 /**
- * Keeps the newest access rules that this node has applied in its data directory, so that a restart never widens access.
- * One write is in progress at a time, and the next one takes the newest version. Each page is encoded in a turn of its own.
+ * Keeps the newest access rules that this node has applied in its data directory, so that a restart never
+ * widens access. One write is in progress at a time, and the next one takes the newest version. Each page is
+ * encoded in a turn of its own.
  */
 import { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges, encodeChanges } from '../../../kv/access/change-codec.ts';
@@ -47,7 +48,10 @@ export class StoredAccess {
     this.#parts.access.restore(rules?.state ?? 'corrupt');
   }
 
-  /** Puts the rules of the runtime in force, and stores them. Returns false if the node has applied newer ones before. */
+  /**
+   * Puts the rules of the runtime in force, and stores them. Returns false if the node has applied newer ones
+   * before.
+   */
   adopt(applied: AppliedRules): boolean {
     const order = this.#compare(applied);
     if (order < 0) return false;
@@ -56,15 +60,19 @@ export class StoredAccess {
     return true;
   }
 
-  /** Returns a negative number if the rules are older than those of the file, and 0 if the file can stay as it is. */
+  /**
+   * Returns a negative number if the rules are older than those of the file, and 0 if the file can stay as it
+   * is.
+   */
   #compare({ state, logId, term }: AppliedRules): number {
     const newest = this.#newest;
     if (newest === 'no file') return state.isInitial ? 0 : 1;
-    // A new log gives rules only from the entry that made the node a member, which is later than all of its former log.
+    // A new log gives rules only from the entry that made the node a member, which is later than all of its
+    // former log.
     if (newest === 'corrupt' || logId !== newest.logId) return 1;
     const order = rulesVersionOf(state) - rulesVersionOf(newest.state);
-    // An entry of a later term follows all that was committed before. So a lower version is no replay: the whole cluster
-    // was set back to older copies, and may never reach the stored version.
+    // An entry of a later term follows all that was committed before. So a lower version is no replay: the
+    // whole cluster was set back to older copies, and may never reach the stored version.
     return term > newest.term ? Math.abs(order) : order;
   }
 

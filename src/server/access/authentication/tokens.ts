@@ -1,4 +1,7 @@
-/** Makes access tokens, and finds the token of a request. Tokens are long and random, so a fast hash protects them. */
+/**
+ * Makes access tokens, and finds the token of a request. Tokens are long and random, so a fast hash protects
+ * them.
+ */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 
@@ -25,10 +28,10 @@ export function findToken({ tokens }: AccessRules, token: string, nowMs: number)
 }
 
 /**
- * Returns the token of a request, or null if it has none. The token is normally in the `authorization` header;
- * the prefix `Bearer` is optional, because etcd clients omit it. Browsers cannot set that header for a WebSocket, so
- * they send the token as a WebSocket subprotocol instead. `Basic` credentials are returned in the form that they have
- * as a subprotocol.
+ * Returns the token of a request, or null if it has none. The token is normally in the `authorization`
+ * header; the prefix `Bearer` is optional, because etcd clients omit it. Browsers cannot set that header for
+ * a WebSocket, so they send the token as a WebSocket subprotocol instead. `Basic` credentials are returned in
+ * the form that they have as a subprotocol.
  */
 export function extractToken({
   authorization,

@@ -8,8 +8,8 @@ import { MAX_INITIAL_RULES_BYTES } from '../../../wire/node-defaults.ts';
 import { parseRulesFile, rulesFromFile } from './rules-parser.ts';
 
 /**
- * Returns the text of a rules file as `Genesis.firstRules`. Throws CONFIG_INVALID for an error in the text, and
- * ACCESS_CHANGE_REJECTED if a cluster cannot have these rules.
+ * Returns the text of a rules file as `Genesis.firstRules`. Throws CONFIG_INVALID for an error in the text,
+ * and ACCESS_CHANGE_REJECTED if a cluster cannot have these rules.
  */
 export function encodeInitialRules(text: string, { hasTls }: { readonly hasTls: boolean }): string {
   const wanted = rulesFromFile(parseRulesFile(text, 'the rules'), { ...NO_RULES, usesTls: hasTls });

@@ -1,6 +1,6 @@
 /**
- * How permissions are written. The rules hold only permissions to ranges of keys, as etcd's do, so the words for locks and queues
- * stand for permissions to the keys that store them.
+ * How permissions are written. The rules hold only permissions to ranges of keys, as etcd's do, so the words
+ * for locks and queues stand for permissions to the keys that store them.
  *
  *   read KEYS        get, scan, watch, and compare
  *   write KEYS       put and delete. Conditions, previous values and counters need `read`, too
@@ -16,7 +16,10 @@ import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables
 import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';
 
-/** The syntax of a permission. `argument` describes its argument for error messages, and is null if it takes no argument. */
+/**
+ * The syntax of a permission. `argument` describes its argument for error messages, and is null if it takes
+ * no argument.
+ */
 type PermissionSyntax =
   | { readonly argument: null; readonly grants: readonly Grant[] }
   | { readonly argument: string; readonly grants: (text: string) => readonly Grant[] | null };
@@ -65,7 +68,8 @@ function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
   const pattern = parsePattern(text);
   if (pattern === null || !isUtf8(pattern.key)) return null;
   const name = Buffer.from(pattern.key).toString('utf8');
-  // A prefix of names may be empty, and its keys do not go on with `#`. So a placeholder is appended and removed again.
+  // A prefix of names may be empty, and its keys do not go on with `#`. So a placeholder is appended and
+  // removed again.
   const prefix = pattern.isPrefix
     ? waitQueuePrefix(kind, `${name}.`).subarray(0, -2)
     : waitQueuePrefix(kind, name);

@@ -53,7 +53,9 @@ function describePermission(needed: AccessPermission): string {
   );
 }
 
-/** Names the permission to a lock, election, semaphore or queue. Returns null unless all `keys` belong to one. */
+/**
+ * Names the permission to a lock, election, semaphore or queue. Returns null unless all `keys` belong to one.
+ */
 function describeWaitQueuePermission({ start, end }: TextRange): string | null {
   const found = parseWaitQueue(start);
   if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
@@ -61,7 +63,10 @@ function describeWaitQueuePermission({ start, end }: TextRange): string | null {
   return `use the ${found.kind} (permission: ${found.kind} ${name})`;
 }
 
-/** Names the permission for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF follows. */
+/**
+ * Names the permission for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF
+ * follows.
+ */
 function describeListPermission({
   permission,
   keys: { start, end },

@@ -23,7 +23,10 @@ import { releaseForFeatureLevel } from '../../../wire/versions.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 
-/** A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client session. */
+/**
+ * A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client
+ * session.
+ */
 export interface UncheckedWrite {
   readonly session: bigint;
   readonly sequence: number;
@@ -32,22 +35,22 @@ export interface UncheckedWrite {
 }
 
 /**
- * The maximum number of leases or sessions that one request may renew. Each renewal costs the state machine about as
- * much as a write.
+ * The maximum number of leases or sessions that one request may renew. Each renewal costs the state machine
+ * about as much as a write.
  */
 const MAX_RENEWALS = 1_024;
 
 /**
- * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). The requirement applies
- * to all clients. With one-byte prefixes, one client could block writes to every key by fencing just 256 prefixes. Two
- * bytes still allow a namespace such as `k/`.
+ * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). The
+ * requirement applies to all clients. With one-byte prefixes, one client could block writes to every key by
+ * fencing just 256 prefixes. Two bytes still allow a namespace such as `k/`.
  */
 const MIN_FENCED_BYTES = 2;
 
 /**
- * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters the log.
- * `level` is the feature level of the cluster. With `auth`, a write is also rejected if its sender lacks a permission. That
- * only keeps it out of the log: the state machine checks every write.
+ * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters
+ * the log. `level` is the feature level of the cluster. With `auth`, a write is also rejected if its sender
+ * lacks a permission. That only keeps it out of the log: the state machine checks every write.
  */
 export function checkWriteRequest(
   request: UncheckedWrite,
@@ -120,7 +123,9 @@ const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) 
           ),
   };
 
-/** The fields of each operation that `FIELD_LIMITS` has a row for. Most operations, such as a put, have none. */
+/**
+ * The fields of each operation that `FIELD_LIMITS` has a row for. Most operations, such as a put, have none.
+ */
 const LIMITED_FIELDS = new Map(
   Object.entries(SPECS).map(([name, { request }]) => [
     name,
@@ -136,7 +141,9 @@ function invalidArgument(message: string): RequestRejection {
   return { code: 'INVALID_ARGUMENT', message };
 }
 
-/** Returns why a query is rejected, or null if it is valid. Its permissions are checked when it is executed. */
+/**
+ * Returns why a query is rejected, or null if it is valid. Its permissions are checked when it is executed.
+ */
 export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
   if (isMetadata(query)) {
     const spec = QUERY_SPECS[query.type];

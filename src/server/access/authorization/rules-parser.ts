@@ -1,5 +1,6 @@
 /**
- * Reads a file of access rules, for `quorate access apply`. `#` begins a comment, and lines about one name add up.
+ * Reads a file of access rules, for `quorate access apply`. `#` begins a comment, and lines about one name
+ * add up.
  *
  *   user app     use app/*  read config/*      these permissions form a role that is named after the user
  *   role reader  read *
@@ -46,7 +47,9 @@ export function parseRulesFile(text: string, file: string): RulesFile {
   return parser;
 }
 
-/** Parses permissions such as `read config/* observe`. Throws CONFIG_INVALID, with `source` before the column. */
+/**
+ * Parses permissions such as `read config/* observe`. Throws CONFIG_INVALID, with `source` before the column.
+ */
 export function parseGrants(text: string, source: string): readonly Grant[] {
   const words = new Words(text, source);
   const grants: Grant[] = [];
@@ -55,8 +58,8 @@ export function parseGrants(text: string, source: string): readonly Grant[] {
 }
 
 /**
- * Returns the rules that a cluster has after `apply`. Passwords, tokens and revocations that the file does not mention
- * stay, so that it needs no secrets, and an old file cannot undo a revocation by leaving it out.
+ * Returns the rules that a cluster has after `apply`. Passwords, tokens and revocations that the file does
+ * not mention stay, so that it needs no secrets, and an old file cannot undo a revocation by leaving it out.
  */
 export function rulesFromFile(file: RulesFile, present: AccessRules): AccessRules {
   const users = [...file.users].map(
@@ -75,13 +78,19 @@ export function rulesFromFile(file: RulesFile, present: AccessRules): AccessRule
   };
 }
 
-/** Returns a serial number as the rules hold it, or null if the text is none. Takes what `openssl x509 -serial` prints. */
+/**
+ * Returns a serial number as the rules hold it, or null if the text is none. Takes what
+ * `openssl x509 -serial` prints.
+ */
 export function parseSerial(text: string): string | null {
   const [, digits] = /^(?:serial=)?([0-9a-f][0-9a-f:]{0,95})$/iu.exec(text) ?? [];
   return digits === undefined ? null : normalizeSerial(digits);
 }
 
-/** Returns a name as the rules hold it, or null if it is empty or too long. Escapes such as `%20` stay as they are. */
+/**
+ * Returns a name as the rules hold it, or null if it is empty or too long. Escapes such as `%20` stay as they
+ * are.
+ */
 export function parseAccessName(text: string): string | null {
   const name = percentEncode(text).replaceAll(/%25(?=[0-9A-F]{2})/gu, '%');
   return isAccessName(name) ? name : null;
@@ -232,8 +241,8 @@ function syntaxError(place: string, problem: string): QuorateError {
 }
 
 /**
- * Matches one word of a line. Quoted text may contain spaces. `#` begins a comment only at the beginning of a word,
- * because keys may contain `#`.
+ * Matches one word of a line. Quoted text may contain spaces. `#` begins a comment only at the beginning of a
+ * word, because keys may contain `#`.
  */
 const WORD = /#[^]*|(?:"(?:[^"\\]|\\.)*"|[^\s"])+|"\S*/gu;
 
@@ -268,7 +277,10 @@ class Words {
     return isNext;
   }
 
-  /** Takes the next word. Throws if there is none or `parse` returns null. The error does not show a `secret` word. */
+  /**
+   * Takes the next word. Throws if there is none or `parse` returns null. The error does not show a `secret`
+   * word.
+   */
   take<T>(expected: string, parse: (text: string) => T | null, secrecy?: 'secret'): T {
     const text = this.#words[this.#taken]?.[0];
     if (text === undefined) throw this.error(`unexpected end of line, expected ${expected}`);

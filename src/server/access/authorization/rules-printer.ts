@@ -2,7 +2,9 @@
 import { type AccessRules, type AccessToken, ROOT, type User } from '../../../kv/access/rules.ts';
 import { formatGrants } from './grant-syntax.ts';
 
-/** Returns the lines of a file that `apply` would leave unchanged. Hashes are included only `withCredentials`. */
+/**
+ * Returns the lines of a file that `apply` would leave unchanged. Hashes are included only `withCredentials`.
+ */
 export function formatRules(
   rules: AccessRules,
   { withCredentials }: { readonly withCredentials: boolean },
@@ -29,7 +31,9 @@ export function formatRules(
   ];
 }
 
-/** Returns the roles that can be written as the permissions of a user: only the user of that name has them. */
+/**
+ * Returns the roles that can be written as the permissions of a user: only the user of that name has them.
+ */
 function personalRoles({ users, roles }: AccessRules): ReadonlySet<string> {
   const personal = new Set([...users].flatMap(([name, user]) => (user.roles.includes(name) ? name : [])));
   for (const [name, user] of users) for (const role of user.roles) if (role !== name) personal.delete(role);

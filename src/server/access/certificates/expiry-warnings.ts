@@ -1,4 +1,7 @@
-/** Logs a warning once a day for each certificate that expires within 30 days, and an error once it has expired. */
+/**
+ * Logs a warning once a day for each certificate that expires within 30 days, and an error once it has
+ * expired.
+ */
 
 import { EXPIRY_WARNING_MS } from '../../../wire/node-defaults.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
@@ -17,8 +20,8 @@ export class ExpiryWarnings {
   }
 
   /**
-   * Logs a warning if a certificate expires soon, or an error if it has expired. `owner` is the certificate's owner,
-   * for the log message. `expiresAt` is the expiry time; it and `now` are in milliseconds since 1970.
+   * Logs a warning if a certificate expires soon, or an error if it has expired. `owner` is the certificate's
+   * owner, for the log message. `expiresAt` is the expiry time; it and `now` are in milliseconds since 1970.
    */
   warnIfExpiring(owner: string, expiresAt: number, now: number): void {
     const days = Math.ceil((expiresAt - now) / DAY_MS);

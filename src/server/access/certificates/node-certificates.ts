@@ -1,7 +1,7 @@
 /**
- * Provides this node's certificate, and checks those of peers and clients against the CA. The files are read again while
- * the ports are open, so a certificate is renewed by replacing its file. A peer needs a node certificate that is not
- * revoked, and may act only as the node that the certificate names.
+ * Provides this node's certificate, and checks those of peers and clients against the CA. The files are read
+ * again while the ports are open, so a certificate is renewed by replacing its file. A peer needs a node
+ * certificate that is not revoked, and may act only as the node that the certificate names.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -49,7 +49,9 @@ export class NodeCertificates {
     this.#warnIfKeyIsWorldReadable();
   }
 
-  /** Reads the files of node `id` in the directory `tls`. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
+  /**
+   * Reads the files of node `id` in the directory `tls`. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID.
+   */
   static async open(
     { id, tls }: { readonly id: string; readonly tls: string },
     log: Logger,
@@ -114,8 +116,8 @@ export class NodeCertificates {
   }
 
   /**
-   * Returns the node that the sender's certificate names, or why the sender is no peer. An expired certificate stays
-   * accepted until its connection closes, so that the cluster keeps working.
+   * Returns the node that the sender's certificate names, or why the sender is no peer. An expired
+   * certificate stays accepted until its connection closes, so that the cluster keeps working.
    */
   identifyPeer(request: TlsRequest): AuthenticatedPeer | { readonly problem: string } {
     const certificate = this.#unrevokedCertificateOf(request);
@@ -172,8 +174,8 @@ export class NodeCertificates {
   }
 
   /**
-   * Logs a warning if every user of the machine can read the private key. This is only a warning, because Kubernetes
-   * mounts secrets world-readable, and the container has no other users.
+   * Logs a warning if every user of the machine can read the private key. This is only a warning, because
+   * Kubernetes mounts secrets world-readable, and the container has no other users.
    */
   #warnIfKeyIsWorldReadable(): void {
     if (!this.#keys.isKeyWorldReadable) return;

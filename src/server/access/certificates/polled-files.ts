@@ -1,7 +1,7 @@
 /**
- * Polls files while the node runs, so that a change needs no restart. A file may be read while it is being written, so
- * new content is used only after two polls in a row have returned it. Unlike `fs.watch`, polling also works for links,
- * mounts and replaced files.
+ * Polls files while the node runs, so that a change needs no restart. A file may be read while it is being
+ * written, so new content is used only after two polls in a row have returned it. Unlike `fs.watch`, polling
+ * also works for links, mounts and replaced files.
  */
 import type { Cancel, Clock } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -32,8 +32,8 @@ export class PolledFile<Content, Value> {
   #text: string;
   #value: Value;
   /**
-   * New file content that the previous poll has read; null if that poll found no change. New content is used only if
-   * the next poll reads the same text, because the file may be partly written.
+   * New file content that the previous poll has read; null if that poll found no change. New content is used
+   * only if the next poll reads the same text, because the file may be partly written.
    */
   #pendingText: string | null = null;
   #fault: string | null = null;
@@ -46,8 +46,8 @@ export class PolledFile<Content, Value> {
   }
 
   /**
-   * Reads the file for the first time. Rejects if the file cannot be read or its content is invalid. Invalid content
-   * without a line break at its end may be half-written, so the error is then RESOURCE_UNAVAILABLE.
+   * Reads the file for the first time. Rejects if the file cannot be read or its content is invalid. Invalid
+   * content without a line break at its end may be half-written, so the error is then RESOURCE_UNAVAILABLE.
    */
   static async open<Content, Value>(
     format: FileFormat<Content, Value>,
@@ -68,7 +68,8 @@ export class PolledFile<Content, Value> {
   }
 
   /**
-   * Polls the file once. If it is unreadable or invalid, the previous value stays in use and the reason is logged once.
+   * Polls the file once. If it is unreadable or invalid, the previous value stays in use and the reason is
+   * logged once.
    */
   async poll(): Promise<PollResult> {
     try {

@@ -1,6 +1,6 @@
 /**
- * Reads files that control access, such as keys and tokens. A world-writable file is rejected, because any user of the
- * machine could edit it to gain access.
+ * Reads files that control access, such as keys and tokens. A world-writable file is rejected, because any
+ * user of the machine could edit it to gain access.
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -18,8 +18,9 @@ export interface ProtectedFile {
 }
 
 /**
- * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is world-writable
- * or not a regular file. `what` describes the file in the error message, and `hint` is added to that error.
+ * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is
+ * world-writable or not a regular file. `what` describes the file in the error message, and `hint` is added
+ * to that error.
  */
 export async function readProtectedFile(file: string, what: string, hint?: string): Promise<ProtectedFile> {
   try {
@@ -30,7 +31,8 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
       const pipeHint = 'use a regular file, not a pipe: the node rereads it every second';
       throw errorWithHint('CONFIG_INVALID', `${file} is not a regular file`, pipeHint);
     }
-    // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
+    // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as
+    // world-writable.
     const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
     if ((permissions & OTHERS_WRITE) !== 0) {
       const message = `${file} is world-writable (mode ${permissions.toString(8)})`;

@@ -23,7 +23,10 @@ export interface NodeKeys extends TlsFileContents {
   readonly own: X509Certificate;
   /** Checks the certificates of other nodes and of clients. */
   readonly trust: TrustStore;
-  /** For each of the two CA files, a digest of its certificates that does not depend on their order, or `none`. */
+  /**
+   * For each of the two CA files, a digest of its certificates that does not depend on their order, or
+   * `none`.
+   */
   readonly fingerprints: Readonly<Record<string, string>>;
   /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
   readonly expiresAt: number;
@@ -31,8 +34,8 @@ export interface NodeKeys extends TlsFileContents {
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 /**
- * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
- * (cli/start/recovery-hints.ts).
+ * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for
+ * its node (cli/start/recovery-hints.ts).
  */
 export const CERTS_HINT = "run quorate certs to generate the cluster's certificates";
 
@@ -40,7 +43,8 @@ export const CERTS_HINT = "run quorate certs to generate the cluster's certifica
 export async function readTlsFiles(dir: string): Promise<TlsFileContents> {
   const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
     await readProtectedFile(path.join(dir, name), 'a TLS file', CERTS_HINT);
-  // Read one file at a time. If the directory hangs, each read blocks one of the four threads that LevelDB also needs.
+  // Read one file at a time. If the directory hangs, each read blocks one of the four threads that LevelDB
+  // also needs.
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
   const ca = await read(TLS_FILES.ca);
@@ -61,9 +65,9 @@ function ignoreMissingFile(error: unknown): null {
 }
 
 /**
- * Parses and validates the TLS files of node `id`. `now` is in milliseconds since 1970. Throws CONFIG_INVALID for the
- * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
- * written or renewed, or the clock is not set yet.
+ * Parses and validates the TLS files of node `id`. `now` is in milliseconds since 1970. Throws CONFIG_INVALID
+ * for the certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves:
+ * the files are being written or renewed, or the clock is not set yet.
  */
 export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, now: number): NodeKeys {
   const files = {
@@ -134,7 +138,10 @@ function rejectClientCaBelowPeerCa(
   }
 }
 
-/** OpenSSL accepts a chain only if it ends at a root CA, so a file with nothing but orphaned intermediates is a mistake. */
+/**
+ * OpenSSL accepts a chain only if it ends at a root CA, so a file with nothing but orphaned intermediates is
+ * a mistake.
+ */
 function requireRoot(
   listed: readonly X509Certificate[],
   trusted: readonly X509Certificate[],

@@ -1,6 +1,6 @@
 /**
- * Decides which certificates come from one of our CAs and have not expired. OpenSSL checks a certificate only during the
- * handshake. This module can check an open connection again after the CA file has changed.
+ * Decides which certificates come from one of our CAs and have not expired. OpenSSL checks a certificate only
+ * during the handshake. This module can check an open connection again after the CA file has changed.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -12,7 +12,10 @@ import { type CertificateCheckResult, certificateOf } from '../../../transport/i
 /** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const MAX_CHAIN_LENGTH = 10;
 
-/** OpenSSL's error code, or the serial numbers whose revocation would concern the certificate, and its kind of CA. */
+/**
+ * OpenSSL's error code, or the serial numbers whose revocation would concern the certificate, and its kind of
+ * CA.
+ */
 export type ChainCheck =
   | { readonly fault: string }
   | { readonly serials: readonly string[]; readonly isFromPeerCa: boolean };
@@ -20,14 +23,17 @@ export type ChainCheck =
 export class TrustStore {
   readonly #peerAuthorities: readonly X509Certificate[];
   readonly #authorities: readonly X509Certificate[];
-  /** Caches the result of the check for each connection, because all its requests have the same certificate. */
+  /**
+   * Caches the result of the check for each connection, because all its requests have the same certificate.
+   */
   readonly #checked = new WeakMap<TLSSocket, CertificateCheckResult>();
 
   constructor(
     peerAuthorities: readonly X509Certificate[],
     clientAuthorities: readonly X509Certificate[] = [],
   ) {
-    // A root whose intermediate CA is listed too only completes that chain. Its other intermediates make no peers.
+    // A root whose intermediate CA is listed too only completes that chain. Its other intermediates make no
+    // peers.
     this.#peerAuthorities = peerAuthorities.filter(
       (issuer) => !peerAuthorities.some((each) => !isRootCa(each) && each.checkIssued(issuer)),
     );
@@ -54,15 +60,17 @@ export class TrustStore {
   }
 
   /**
-   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. The nearest listed CA decides
-   * whether it is from the CA for peers, so the CAs for peers and for clients may be intermediates of one root.
+   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. The nearest listed
+   * CA decides whether it is from the CA for peers, so the CAs for peers and for clients may be intermediates
+   * of one root.
    */
   verifyChain([own, ...between]: readonly X509Certificate[]): ChainCheck {
     const chain = own === undefined ? null : buildChain(own, between, this.#authorities);
     if (chain === null) return { fault: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' };
     if (earliestExpiryOf(chain) <= Date.now()) return { fault: 'CERT_HAS_EXPIRED' };
     const isFromPeerCa = this.#peerAuthorities.some((each) => each === chain.at(-1));
-    // A listed CA for peers cannot be revoked, because no certificate could then get in to repair the cluster.
+    // A listed CA for peers cannot be revoked, because no certificate could then get in to repair the
+    // cluster.
     const revocable = isFromPeerCa
       ? chain.slice(0, -1)
       : chain.filter((each) => each === own || !isRootCa(each));
@@ -70,7 +78,10 @@ export class TrustStore {
   }
 }
 
-/** Node.js returns the intermediate CAs of a connection only once, and a renewed `TrustStore` needs them again. */
+/**
+ * Node.js returns the intermediate CAs of a connection only once, and a renewed `TrustStore` needs them
+ * again.
+ */
 const presentedChains = new WeakMap<TLSSocket, readonly X509Certificate[]>();
 
 function peerChainOf(socket: TLSSocket): readonly X509Certificate[] {
@@ -91,8 +102,8 @@ export function earliestExpiryOf(chain: readonly X509Certificate[]): number {
 }
 
 /**
- * Returns the certificate chain that leads from `own`, through intermediate CAs in `between`, to one of the trusted
- * `authorities`. Returns null if there is no such chain.
+ * Returns the certificate chain that leads from `own`, through intermediate CAs in `between`, to one of the
+ * trusted `authorities`. Returns null if there is no such chain.
  */
 export function buildChain(
   own: X509Certificate,

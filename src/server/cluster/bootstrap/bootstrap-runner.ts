@@ -1,6 +1,7 @@
 /**
- * Bootstraps a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
- * Calls `bootstrapped` once, when the genesis record (cluster id and first voters) is durable.
+ * Bootstraps a cluster by running the pure state machine of bootstrap.ts with real connections and a real
+ * data directory. Calls `bootstrapped` once, when the genesis record (cluster id and first voters) is
+ * durable.
  */
 import type { Clock, Millis } from '../../../base/clock.ts';
 import type { PeerLinks } from '../../../transport/index.ts';
@@ -90,7 +91,10 @@ export class BootstrapRunner {
     return this.#state.phase === 'fresh';
   }
 
-  /** True once this process has asked another node to create the genesis record. That request cannot be canceled. */
+  /**
+   * True once this process has asked another node to create the genesis record. That request cannot be
+   * canceled.
+   */
   get hasSentAgreement(): boolean {
     return this.#hasSentAgreement;
   }
@@ -116,12 +120,17 @@ export class BootstrapRunner {
     }
   }
 
-  /** Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`. */
+  /**
+   * Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`.
+   */
   recordExistingCluster(member: string): void {
     this.#step({ type: 'clusterExists', member });
   }
 
-  /** Makes one attempt to bootstrap a cluster. Returns the latest objection, which may be one to an earlier attempt. */
+  /**
+   * Makes one attempt to bootstrap a cluster. Returns the latest objection, which may be one to an earlier
+   * attempt.
+   */
   attemptInit(minUptimeMs: Millis, firstRules: string | null = null): InitFailureReason | null {
     this.#step({ type: 'init', minUptimeMs, firstRules, uptimeMs: this.#uptimeMs });
     return this.isFresh ? this.#obstacle : null;
@@ -178,7 +187,8 @@ export class BootstrapRunner {
         this.#links.send(action.peer, { type: 'genesis', genesis: action.genesis });
         break;
       case 'sendInit':
-        // From now on the cluster may be bootstrapped, so an earlier objection must not be reported as the result.
+        // From now on the cluster may be bootstrapped, so an earlier objection must not be reported as the
+        // result.
         if (action.message.type === 'initAgreed') {
           this.#obstacle = null;
           this.#hasSentAgreement = true;
@@ -192,8 +202,9 @@ export class BootstrapRunner {
         this.#effects.bootstrapped(action.genesis);
         break;
       case 'reject':
-        // Nothing to do if a peer's genesis record (cluster id and first voters) was rejected. If the record does not
-        // list this node, the node gets into the cluster by sending join requests (join-scheduler.ts).
+        // Nothing to do if a peer's genesis record (cluster id and first voters) was rejected. If the record
+        // does not list this node, the node gets into the cluster by sending join requests
+        // (join-scheduler.ts).
         break;
     }
   }

@@ -1,8 +1,10 @@
 /**
- * Bootstraps a cluster: the initial voters agree once on a genesis record, which contains the cluster id and the voters.
- * This is a pure function: events come in, actions go out. A node is fresh while it has no genesis record.
+ * Bootstraps a cluster: the initial voters agree once on a genesis record, which contains the cluster id and
+ * the voters. This is a pure function: events come in, actions go out. A node is fresh while it has no
+ * genesis record.
  *
- * An empty node cannot know whether it is new or has lost its data, so nothing happens until the operator runs `init`.
+ * An empty node cannot know whether it is new or has lost its data, so nothing happens until the operator
+ * runs `init`.
  *
  *   fresh     on `init`, this node polls all other voters (`initPoll`). If none objects, it tells the
  *             node with the smallest id (`initAgreed`)
@@ -12,21 +14,24 @@
  *   storing   the record is durable                                                          ► bootstrapped
  *   bootstrapped   sends the record to every connected node that has none, and may vote from now on
  *
- * One `init` event is one attempt, and no node remembers it afterwards. The caller repeats it (init-requests.ts).
+ * One `init` event is one attempt, and no node remembers it afterwards. The caller repeats it
+ * (init-requests.ts).
  *
  * The same directories never get two records with different ids:
  *
- * - Only one node creates a record, and sends it only when it is on its disk. If the node crashes before that, no other
- *   node has heard of the record; if it crashes later, it finds the record again.
- * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So an initial member that
- *   connects later does not consider this node fresh. (When a peer reconnects, this node closes the peer's old
- *   connection before it sends its hello. So no message from the old connection can arrive after the hello.)
+ * - Only one node creates a record, and sends it only when it is on its disk. If the node crashes before
+ *   that, no other node has heard of the record; if it crashes later, it finds the record again.
+ * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So an
+ *   initial member that connects later does not consider this node fresh. (When a peer reconnects, this node
+ *   closes the peer's old connection before it sends its hello. So no message from the old connection can
+ *   arrive after the hello.)
  * - A data directory stores only one record, ever, and rejects any other.
  *
  * If a node crashes before it has stored the record, any member that has the record sends it again.
  *
- * Not covered: two processes that run at the same time on copies of the initial member's fresh directory. Each can bootstrap a
- * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`duplicateIds`).
+ * Not covered: two processes that run at the same time on copies of the initial member's fresh directory.
+ * Each can bootstrap a cluster. The ids differ, so the clusters never mix, and the nodes report the copies
+ * (`duplicateIds`).
  */
 import type { ErrorCode } from '../../../wire/errors.ts';
 import type {
@@ -73,8 +78,8 @@ export type BootstrapState = ConnectedPeers &
 
 export type BootstrapInput =
   /**
-   * Sent once, as the first event. `stored` is the genesis record (cluster id and first voters) in the data directory,
-   * or null if there is none.
+   * Sent once, as the first event. `stored` is the genesis record (cluster id and first voters) in the data
+   * directory, or null if there is none.
    */
   | { readonly type: 'start'; readonly stored: Genesis | null }
   /** A connection is complete: both sides have accepted the other's hello. */
@@ -98,14 +103,16 @@ export type BootstrapInput =
       readonly uptimeMs: number;
     }
   | { readonly type: 'genesis'; readonly from: string; readonly genesis: Genesis }
-  /** The genesis record (cluster id and first voters) that the `storeGenesis` action requested is now on disk. */
+  /**
+   * The genesis record (cluster id and first voters) that the `storeGenesis` action requested is now on disk.
+   */
   | { readonly type: 'stored' };
 
 /** An effect of a bootstrap step. The caller must execute the actions of a step in order. */
 export type BootstrapAction =
   /**
-   * From now on, send the cluster id of `genesis` in handshakes, and close connections to peers with another cluster
-   * id.
+   * From now on, send the cluster id of `genesis` in handshakes, and close connections to peers with another
+   * cluster id.
    */
   | { readonly type: 'announce'; readonly genesis: Genesis }
   /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
@@ -114,9 +121,15 @@ export type BootstrapAction =
   | { readonly type: 'sendInit'; readonly peer: string; readonly message: ClusterInitMessage }
   /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
   | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitRejection }
-  /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
+  /**
+   * The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to
+   * vote.
+   */
   | { readonly type: 'bootstrapped'; readonly genesis: Genesis }
-  /** Reports that a genesis record (cluster id and first voters) from a peer was rejected. The state is unchanged. */
+  /**
+   * Reports that a genesis record (cluster id and first voters) from a peer was rejected. The state is
+   * unchanged.
+   */
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
 
 export interface BootstrapStep {
@@ -134,8 +147,9 @@ export const NOT_STARTED: BootstrapState = {
 };
 
 /**
- * Applies one event, and returns the new state and the actions to execute. `newClusterId` is the cluster id that is
- * used if this node bootstraps the cluster: 128 random bits as 32 hex digits, different in each process.
+ * Applies one event, and returns the new state and the actions to execute. `newClusterId` is the cluster id
+ * that is used if this node bootstraps the cluster: 128 random bits as 32 hex digits, different in each
+ * process.
  */
 export function bootstrapStep(
   self: BootstrapLocalNode,
@@ -242,7 +256,8 @@ function onInitMessage(
 ): BootstrapStep {
   switch (message.type) {
     case 'initPoll': {
-      // The sender receives the genesis record once it is durable. An objection would fail an `init` that is succeeding.
+      // The sender receives the genesis record once it is durable. An objection would fail an `init` that is
+      // succeeding.
       const incarnation = state.linked.get(from)?.incarnation;
       if (
         state.phase === 'storing' &&
@@ -267,7 +282,10 @@ function onInitMessage(
   }
 }
 
-/** Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll began. */
+/**
+ * Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll
+ * began.
+ */
 function onAllAgreed(self: BootstrapLocalNode, state: FreshState, newClusterId: string): BootstrapStep {
   const objection = initObjectionOf(self, state, 0);
   if (objection !== null) return failAttempt(state, self.nodeId, objection);
@@ -293,8 +311,8 @@ function connectedGenesisVoters(
 }
 
 /**
- * Bootstraps the cluster by creating its genesis record. Does nothing unless this node has the smallest id, has no
- * objection itself, and is connected to exactly the data directories that were polled.
+ * Bootstraps the cluster by creating its genesis record. Does nothing unless this node has the smallest id,
+ * has no objection itself, and is connected to exactly the data directories that were polled.
  */
 function bootstrapCluster(
   self: BootstrapLocalNode,
@@ -342,9 +360,9 @@ interface GenesisRejection {
 }
 
 /**
- * Returns why a received genesis record (cluster id and first voters) is rejected, or null if it is accepted. The record
- * must match this node's cluster name and voters. It must also list the data directories of this node and of the
- * sender.
+ * Returns why a received genesis record (cluster id and first voters) is rejected, or null if it is accepted.
+ * The record must match this node's cluster name and voters. It must also list the data directories of this
+ * node and of the sender.
  */
 function checkGenesisMatchesSelf(
   self: BootstrapLocalNode,
@@ -385,8 +403,8 @@ function onStored(state: BootstrapState): BootstrapStep {
 }
 
 /**
- * Returns actions that send the genesis record (cluster id and first voters) to each first voter that connected without
- * one. A node that has received the record meanwhile ignores the duplicate.
+ * Returns actions that send the genesis record (cluster id and first voters) to each first voter that
+ * connected without one. A node that has received the record meanwhile ignores the duplicate.
  */
 function sendGenesis(genesis: Genesis, peers: readonly BootstrapPeer[]): readonly BootstrapAction[] {
   const members = new Map(genesis.voters.map((voter) => [voter.id, voter.incarnation]));

@@ -1,7 +1,7 @@
 /**
- * The open requests to bootstrap a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts) until this
- * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
- * process.
+ * The open requests to bootstrap a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts)
+ * until this node has a cluster, a node objects for good, or the time is over. A request is never stored, so
+ * it ends with the process.
  */
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import { Deferred } from '../../../base/deferred.ts';
@@ -19,15 +19,16 @@ export interface InitOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long every node must have been running, in milliseconds. The delay lets an existing cluster contact an empty
-   * node, which then rejects the bootstrap. Lower it only for nodes that are certainly new, as in a test.
+   * How long every node must have been running, in milliseconds. The delay lets an existing cluster contact
+   * an empty node, which then rejects the bootstrap. Lower it only for nodes that are certainly new, as in a
+   * test.
    *
    * @defaultValue `3000`
    */
   readonly minUptimeMs?: number | undefined;
   /**
-   * The initial access rules, as the text of a file for `quorate access apply`. If the cluster already exists and was
-   * not bootstrapped with these rules, the call rejects with `INIT_REJECTED`.
+   * The initial access rules, as the text of a file for `quorate access apply`. If the cluster already exists
+   * and was not bootstrapped with these rules, the call rejects with `INIT_REJECTED`.
    */
   readonly access?: string | undefined;
   /** Cancels the call, which then rejects with `ABORTED`. */
@@ -42,19 +43,25 @@ export interface InitResult {
   readonly isNew: boolean;
 }
 
-/** What the requests need of the node. `identity` and `bootstrapping` are null while it opens its data directory. */
+/**
+ * What the requests need of the node. `identity` and `bootstrapping` are null while it opens its data
+ * directory.
+ */
 export interface InitRequestsDeps {
   identity(): IdentityRecord | null;
   bootstrapping(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
-  /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
+  /**
+   * Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these
+   * rules.
+   */
   encodeInitialRules(text: string): string;
 }
 
 const TIMEOUT_MS: Millis = 30_000;
 const ATTEMPT_INTERVAL_MS: Millis = 50;
 /**
- * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
- * interrupted or concurrent `init` has bootstrapped, whose genesis record is on its way to this node.
+ * How long a request still waits after a node has reported an existing cluster. That cluster may be the one
+ * that an interrupted or concurrent `init` has bootstrapped, whose genesis record is on its way to this node.
  */
 const GENESIS_GRACE_MS: Millis = 1_000;
 
@@ -147,7 +154,8 @@ export class InitRequests {
     const obstacle =
       this.#owner.bootstrapping()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
     const now = this.#clock.now();
-    // After the agreement, an objection proves nothing: the genesis record may already be on another node's disk.
+    // After the agreement, an objection proves nothing: the genesis record may already be on another node's
+    // disk.
     if (obstacle === null || this.#owner.bootstrapping()?.hasSentAgreement === true) {
       return now >= request.deadline ? timeoutError(obstacle) : null;
     }

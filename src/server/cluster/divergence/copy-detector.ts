@@ -1,8 +1,10 @@
 /**
- * Finds a process that runs on a copy of a member's data directory, at another address. No node dials the copy, so it
- * keeps sending join requests. The member itself has no reason to send them over a working connection with its leader.
+ * Finds a process that runs on a copy of a member's data directory, at another address. No node dials the
+ * copy, so it keeps sending join requests. The member itself has no reason to send them over a working
+ * connection with its leader.
  *
- * A copy that dials the other nodes takes their connections from the member. The transport reports that (peer-links.ts).
+ * A copy that dials the other nodes takes their connections from the member. The transport reports that
+ * (peer-links.ts).
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
@@ -30,7 +32,10 @@ export interface CopyObservation {
 export class CopyDetector {
   readonly #suspects = new Map<MemberId, { linkId: number; address: string; since: Millis; until: Millis }>();
 
-  /** Records the join request of a connected member that names another address. Returns true if a copy has sent it. */
+  /**
+   * Records the join request of a connected member that names another address. Returns true if a copy has
+   * sent it.
+   */
   record({ member, address, linkId }: CopyObservation, now: Millis): boolean {
     for (const [id, { until }] of this.#suspects) if (now - until >= FORGET_MS) this.#suspects.delete(id);
     const known = this.#suspects.get(member);

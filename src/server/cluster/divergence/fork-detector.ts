@@ -1,10 +1,11 @@
 /**
- * Detects a fork: two histories under one cluster id. Older copies of data directories cause one if they form a
- * majority together with nodes that have missed writes. No protocol can prevent that, but the histories must never mix.
+ * Detects a fork: two histories under one cluster id. Older copies of data directories cause one if they form
+ * a majority together with nodes that have missed writes. No protocol can prevent that, but the histories
+ * must never mix.
  *
- * A node sends the outline of its log before its first Raft message, and again whenever the log's terms have changed.
- * So the receiver can compare the histories (fork-point.ts) before it acts on a message. Members that have no link
- * exchange outlines in join requests and their responses. After a fork is proven:
+ * A node sends the outline of its log before its first Raft message, and again whenever the log's terms have
+ * changed. So the receiver can compare the histories (fork-point.ts) before it acts on a message. Members
+ * that have no link exchange outlines in join requests and their responses. After a fork is proven:
  *
  *   both nodes    ignore each other's messages, and raise the alarm
  *   one of them   stops serving for good and keeps its data, until an operator decides which history goes on
@@ -18,7 +19,9 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { findForkPoint, isSameTermRun, mustStopAfterFork } from './fork-point.ts';
 
-/** How long an alarm lasts after the last contact with the other history, if its node is no longer a member. */
+/**
+ * How long an alarm lasts after the last contact with the other history, if its node is no longer a member.
+ */
 const ALARM_MS: Millis = 10_000;
 
 const UNDECIDED: PeerMessage = {
@@ -120,14 +123,19 @@ export class ForkDetector {
     this.#links.delete(peer);
   }
 
-  /** Sends this node's outline if the peer does not have its current terms. Call it before every other message. */
+  /**
+   * Sends this node's outline if the peer does not have its current terms. Call it before every other
+   * message.
+   */
   sendOutlineIfChanged(peer: MemberId): void {
     const link = this.#links.get(peer);
     const run = this.#options.raft()?.lastRun;
     if (link !== undefined && run !== undefined && link.lastSentRun !== run) this.#sendReport(peer);
   }
 
-  /** Takes the reports out of a peer's messages. Returns whether the peer has another history than this node. */
+  /**
+   * Takes the reports out of a peer's messages. Returns whether the peer has another history than this node.
+   */
   receiveAndCheckFork(peer: MemberId, messages: readonly PeerMessage[]): boolean {
     const link = this.#links.get(peer);
     if (link === undefined) return false;
@@ -145,9 +153,9 @@ export class ForkDetector {
   }
 
   /**
-   * Responds to a join request that concerns this node's cluster. The ordinary response tells a member to adopt a membership
-   * or to give up its data, so it is given only after the histories have been compared. Only the request of
-   * a `member` can stop this node.
+   * Responds to a join request that concerns this node's cluster. The ordinary response tells a member to
+   * adopt a membership or to give up its data, so it is given only after the histories have been compared.
+   * Only the request of a `member` can stop this node.
    */
   respondToJoin(
     { nodeId, memberSince, outline }: JoinRequest,
@@ -166,12 +174,15 @@ export class ForkDetector {
       return report;
     }
     const response = ordinary();
-    // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
+    // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own
+    // log.
     const isReplaced = response.type === 'reject' && response.code === 'MEMBER_REPLACED';
     return isReplaced && report.outline.commitIndex < outline.commitIndex ? UNDECIDED : response;
   }
 
-  /** Whether this node has the same history as `other`, and has committed at least as much. Raises no alarm. */
+  /**
+   * Whether this node has the same history as `other`, and has committed at least as much. Raises no alarm.
+   */
   covers(other: LogOutline): boolean {
     const report = this.#historyReport;
     if (report?.type !== 'outline' || report.outline.commitIndex < other.commitIndex) return false;
@@ -184,8 +195,8 @@ export class ForkDetector {
   }
 
   /**
-   * Repeats this node's report to the peers of another history, because one side may have gained or lost its leader.
-   * Also clears the alarms that are over. Call it periodically.
+   * Repeats this node's report to the peers of another history, because one side may have gained or lost its
+   * leader. Also clears the alarms that are over. Call it periodically.
    */
   poll(): void {
     for (const [peer, { isForked }] of this.#links) if (isForked) this.#sendReport(peer);
@@ -208,7 +219,9 @@ export class ForkDetector {
     this.#options.send(peer, report);
   }
 
-  /** Only a report that has just arrived (`isFresh`) may stop this node, because it says who has a leader now. */
+  /**
+   * Only a report that has just arrived (`isFresh`) may stop this node, because it says who has a leader now.
+   */
   #detectFork(peer: string, report: LogHistoryMessage, isFresh: boolean): boolean {
     if (this.#options.forked !== null) return true;
     if (report.type === 'forked') {

@@ -1,8 +1,10 @@
 /**
- * Decides from the outlines of two logs whether the history has forked, and which node must stop. Pure functions.
+ * Decides from the outlines of two logs whether the history has forked, and which node must stop. Pure
+ * functions.
  *
- * Logs often differ without a fork: a deposed leader has entries that were never committed. A fork needs one of these
- * proofs, none of which can occur while a majority keeps its data. Runs are written as first index@term:
+ * Logs often differ without a fork: a deposed leader has entries that were never committed. A fork needs one
+ * of these proofs, none of which can occur while a majority keeps its data. Runs are written as first
+ * index@term:
  *
  *   proof                                               one log                other log
  *   a term has two leaders (Election Safety)            1@1 5@2 with id 71     1@1 5@2 with id 93
@@ -16,8 +18,8 @@ import type { LogIndex, LogOutline, MemberId, TermRun } from '../../../raft/cont
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /**
- * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
- * outlines have no index in common.
+ * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null,
+ * also if the outlines have no index in common.
  */
 export function findForkPoint(one: LogOutline, other: LogOutline): LogIndex | null {
   const differing = firstDifference(one, other);
@@ -70,8 +72,8 @@ export function isSameTermRun(one: TermRun, other: TermRun | undefined): boolean
 }
 
 /**
- * Whether the node with the outline `own` must stop, after a fork at `index`. For one pair of outlines it is never true
- * for both nodes. The first row that tells the sides apart decides:
+ * Whether the node with the outline `own` must stop, after a fork at `index`. For one pair of outlines it is
+ * never true for both nodes. The first row that tells the sides apart decides:
  *
  *   the side stops that                                  because
  *   still has the voters of the fork, while the other    it is an old copy, and counts the votes of former members
@@ -101,8 +103,8 @@ export function mustStopAfterFork(
 }
 
 /**
- * Whether a majority of one list of voters can have no node in common with a majority of the other. A node whose disk
- * was replaced has a new member id, but is still one node.
+ * Whether a majority of one list of voters can have no node in common with a majority of the other. A node
+ * whose disk was replaced has a new member id, but is still one node.
  */
 function haveDisjointMajorities(one: readonly MemberId[], other: readonly MemberId[]): boolean {
   return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other].map(nodeNameOf)).size;

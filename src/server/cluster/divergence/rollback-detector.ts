@@ -1,13 +1,14 @@
 /**
- * Detects that a node runs on an older copy of its data directory. The copy is internally consistent, so only peers can
- * notice. Each node reports how many disk writes its log has completed (its write count), and the peers remember that:
+ * Detects that a node runs on an older copy of its data directory. The copy is internally consistent, so only
+ * peers can notice. Each node reports how many disk writes its log has completed (its write count), and the
+ * peers remember that:
  *
  *   on connecting, and twice a second  ─ durableWrites 812 ─►   the peer remembers 812, and stores it periodically
  *   the node starts on an older copy   ─ durableWrites 790 ─►   the peer ignores the node's votes and acknowledgements
  *                                      ◄─ rememberedWrites 812  the node learns that its directory cannot be used
  *
- * The first report to each peer has the count from when the log was opened. The current count could hide the loss,
- * because new writes may already have raised it above the count that the peer remembers.
+ * The first report to each peer has the count from when the log was opened. The current count could hide the
+ * loss, because new writes may already have raised it above the count that the peer remembers.
  *
  * Only a leader can detect the loss of writes made after the last report: it remembers what each follower has
  * acknowledged, and sends `logRegression`.
@@ -20,13 +21,13 @@ import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
 /**
- * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a
- * restart on an older copy of the data directory.
+ * How often this node tells its peers how many durable log writes it has made. The peers use that count to
+ * detect a restart on an older copy of the data directory.
  */
 const REPORT_INTERVAL_MS: Millis = 500;
 /**
- * How often this node saves the numbers of log writes that its peers have reported, so that it still knows them after a
- * restart. Each save writes and syncs a small file.
+ * How often this node saves the numbers of log writes that its peers have reported, so that it still knows
+ * them after a restart. Each save writes and syncs a small file.
  */
 const SAVE_INTERVAL_MS: Millis = 10_000;
 
@@ -36,8 +37,8 @@ export interface RollbackDetectorOptions {
   readonly save: (remembered: PeerWriteCounts) => Promise<void>;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /**
-   * Called when this node's data directory turns out to be an older copy. The peer `by` remembers that this node had
-   * reported `remembered` log writes, but the log contained fewer when it was opened.
+   * Called when this node's data directory turns out to be an older copy. The peer `by` remembers that this
+   * node had reported `remembered` log writes, but the log contained fewer when it was opened.
    */
   readonly onOlderCopy: (by: MemberId, remembered: number) => void;
   readonly failed: (error: unknown) => void;
@@ -50,16 +51,20 @@ export class RollbackDetector {
   /** The log whose write count is reported; null while no log is open. */
   #log: Pick<LogStore, 'writes'> | null = null;
   /**
-   * The number of durable writes that the log had when it was opened. `#reportedTo` lists the peers that were sent it.
+   * The number of durable writes that the log had when it was opened. `#reportedTo` lists the peers that were
+   * sent it.
    */
   #writesAtOpen = 0;
   readonly #reportedTo = new Set<MemberId>();
   /**
-   * Peers that have reported fewer disk writes than before, and so have lost data. Their Raft messages are dropped.
+   * Peers that have reported fewer disk writes than before, and so have lost data. Their Raft messages are
+   * dropped.
    */
   readonly #rolledBack = new Set<MemberId>();
   #isSaved = true;
-  /** True while the peers' write counts are being saved. Prevents a second save from overlapping a slow one. */
+  /**
+   * True while the peers' write counts are being saved. Prevents a second save from overlapping a slow one.
+   */
   #isSaving = false;
   #saving: Promise<void> = Promise.resolve();
   #cancel: Cancel = () => {};
@@ -99,8 +104,9 @@ export class RollbackDetector {
   }
 
   /**
-   * Filters an event before it reaches the node's event loop: removes the Raft messages of a peer that runs on an older
-   * copy of its data directory. When a peer connects, also sends it this node's write count, ahead of any Raft message.
+   * Filters an event before it reaches the node's event loop: removes the Raft messages of a peer that runs
+   * on an older copy of its data directory. When a peer connects, also sends it this node's write count,
+   * ahead of any Raft message.
    */
   filterEvent(event: LoopEvent): LoopEvent {
     if (event.type === 'peerDown') {
@@ -148,8 +154,8 @@ export class RollbackDetector {
   }
 
   /**
-   * Tells a peer that has lost writes so, which makes it give up its data. That waits until this node's log is open:
-   * the peer must first learn whether the two have the same history (fork-detector.ts).
+   * Tells a peer that has lost writes so, which makes it give up its data. That waits until this node's log
+   * is open: the peer must first learn whether the two have the same history (fork-detector.ts).
    */
   #notifyOfRollback(peer: MemberId): void {
     if (this.#log === null || !this.#rolledBack.has(peer)) return;
@@ -172,8 +178,8 @@ export class RollbackDetector {
 }
 
 /**
- * Returns true for a message that is safe to accept from a peer that has lost writes. Raft messages are not safe,
- * because they include votes and acknowledgements.
+ * Returns true for a message that is safe to accept from a peer that has lost writes. Raft messages are not
+ * safe, because they include votes and acknowledgements.
  */
 function isSafeAfterRollback({ type }: PeerMessage): boolean {
   return type !== 'raft';

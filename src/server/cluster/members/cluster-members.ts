@@ -1,7 +1,7 @@
 /**
- * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id and first
- * voters) until the first membership change, and from the log afterwards. This class also responds to join requests
- * (`joinRequest`), which other nodes send every second:
+ * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id
+ * and first voters) until the first membership change, and from the log afterwards. This class also responds
+ * to join requests (`joinRequest`), which other nodes send every second:
  *
  *   the asking node                   the response
  *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The response is
@@ -83,13 +83,14 @@ export class ClusterMembers {
   readonly #directory: MembershipStore;
   readonly #effects: MembersEffects;
   /**
-   * The uncommitted membership at the end of this node's log; null if there is none. Usually the change is still in
-   * progress. It is also possible that a newer leader has discarded the change and this node does not know that yet.
+   * The uncommitted membership at the end of this node's log; null if there is none. Usually the change is
+   * still in progress. It is also possible that a newer leader has discarded the change and this node does
+   * not know that yet.
    */
   #uncommitted: MembershipAt | null = null;
   /**
-   * The newest committed membership, from the log, the data directory or another node. null means that the cluster's
-   * initial membership applies.
+   * The newest committed membership, from the log, the data directory or another node. null means that the
+   * cluster's initial membership applies.
    */
   #latestCommitted: MembershipAt | null;
   /** The membership of the genesis record, once there is one. Every write asks for its feature level. */
@@ -99,7 +100,9 @@ export class ClusterMembers {
   readonly #greeters = new Map<string, string>();
   /** The zone that each connected node has reported in its hello. */
   readonly #reportedZones = new Map<MemberId, string | null>();
-  /** The voters under whose name a node without their data has asked to join, since they were last connected. */
+  /**
+   * The voters under whose name a node without their data has asked to join, since they were last connected.
+   */
   readonly #withoutData = new Set<MemberId>();
 
   constructor(settings: NodeSettings, directory: MembershipStore, effects: MembersEffects) {
@@ -137,16 +140,17 @@ export class ClusterMembers {
   }
 
   /**
-   * The feature level (format and protocol version) of the cluster. A raised level is used only once it is committed,
-   * because a new leader could still discard an uncommitted one.
+   * The feature level (format and protocol version) of the cluster. A raised level is used only once it is
+   * committed, because a new leader could still discard an uncommitted one.
    */
   get level(): number {
     return this.#committedMembership?.membership.level ?? INITIAL_FEATURE_LEVEL;
   }
 
   /**
-   * Applies a membership change from the runtime: updates the peer connections, and stores the membership if it is
-   * committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature level.
+   * Applies a membership change from the runtime: updates the peer connections, and stores the membership if
+   * it is committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature
+   * level.
    */
   onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
     assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
@@ -157,8 +161,9 @@ export class ClusterMembers {
     this.#uncommitted = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#latestCommitted = { membership, index };
     this.#updateLinks(links);
-    // Store only committed memberships. Stored memberships are compared by log index. An uncommitted membership may be
-    // overwritten by one with a lower index, and would then wrongly appear to be the newer of the two.
+    // Store only committed memberships. Stored memberships are compared by log index. An uncommitted
+    // membership may be overwritten by one with a lower index, and would then wrongly appear to be the newer
+    // of the two.
     if (!isCommitted || membership.roster === undefined) return;
     if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
     this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
@@ -167,9 +172,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Adopts and stores `latest`, a committed membership that another node has sent. Does nothing unless `latest` is
-   * newer than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
-   * `latest`'s.
+   * Adopts and stores `latest`, a committed membership that another node has sent. Does nothing unless
+   * `latest` is newer than this node's committed membership. An uncommitted membership is dropped unless its
+   * index is higher than `latest`'s.
    */
   async adoptMembership(latest: MembershipAt, links: MemberLinks): Promise<void> {
     if (latest.index <= (this.#committedMembership?.index ?? 0)) return;
@@ -194,8 +199,8 @@ export class ClusterMembers {
   }
 
   /**
-   * The nodes to connect to: all members of the committed membership and of any uncommitted one. null while this node
-   * belongs to no cluster.
+   * The nodes to connect to: all members of the committed membership and of any uncommitted one. null while
+   * this node belongs to no cluster.
    */
   get known(): KnownMembers | null {
     if (this.#committedMembership === null) return null;
@@ -247,7 +252,8 @@ export class ClusterMembers {
   }
 
   /**
-   * The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests go to them.
+   * The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests
+   * go to them.
    */
   get others(): readonly PeerEndpoint[] {
     const { id: self, peers } = this.#settings;
@@ -261,8 +267,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Handles the join request of another node while this node is empty. Returns true if the sender belongs to a cluster
-   * with this node's cluster name, or did. If it is a member, this node sends it join requests from now on.
+   * Handles the join request of another node while this node is empty. Returns true if the sender belongs to
+   * a cluster with this node's cluster name, or did. If it is a member, this node sends it join requests from
+   * now on.
    */
   recordJoinRequestWhileEmpty({
     clusterName,
@@ -280,7 +287,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
+   * Returns true if the change has begun, or false if nothing has to change. Throws the errors of
+   * `planMemberChange`.
    */
   change(change: MemberChange, runtime: MembershipRuntime | null): boolean {
     if (runtime === null) return false;
@@ -293,8 +301,8 @@ export class ClusterMembers {
   }
 
   /**
-   * If this node leads: raises the feature level (format and protocol version) of the cluster if all members support a
-   * higher one, and writes the zones that the members report to the log.
+   * If this node leads: raises the feature level (format and protocol version) of the cluster if all members
+   * support a higher one, and writes the zones that the members report to the log.
    */
   updateLevelAndZones(runtime: MembershipRuntime | null, supported: SupportedFeatureLevels): void {
     if (!isLeading(runtime)) return;
@@ -319,7 +327,8 @@ export class ClusterMembers {
   list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
     const latest = this.#committedMembership;
     if (latest === null) return configuredMembers(this.#settings);
-    // The runtime reports only the last membership of its log. An earlier one may have been committed without a report.
+    // The runtime reports only the last membership of its log. An earlier one may have been committed without
+    // a report.
     const committed = raft?.status().commitIndex ?? 0;
     const membership =
       raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
@@ -327,7 +336,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Responds to a join request. `runtime` is null while this node's runtime is not running. Only the leader adds nodes.
+   * Responds to a join request. `runtime` is null while this node's runtime is not running. Only the leader
+   * adds nodes.
    */
   respondToJoin(request: JoinRequest, runtime: MembershipRuntime | null, links: MemberLinks): PeerMessage {
     const response = this.#decideJoin(request, runtime);
@@ -342,14 +352,14 @@ export class ClusterMembers {
   }
 
   /**
-   * Handles a join request that another member has forwarded. Only the leader acts on it. If the request is from a new
-   * node, the leader adds the node. If it is from a member that has moved, the leader writes the new address to the
-   * log.
+   * Handles a join request that another member has forwarded. Only the leader acts on it. If the request is
+   * from a new node, the leader adds the node. If it is from a member that has moved, the leader writes the
+   * new address to the log.
    */
   handleForwardedJoin(request: JoinRequest, runtime: MembershipRuntime | null): void {
     if (!isLeading(runtime) || this.#decideJoin(request, runtime).type !== 'admitted') return;
-    // Only an existing member can change its address here. A new node's request (`memberSince` is null) is forwarded
-    // without any check that the node is reachable at that address.
+    // Only an existing member can change its address here. A new node's request (`memberSince` is null) is
+    // forwarded without any check that the node is reachable at that address.
     if (request.memberSince === null) return;
     const { nodeId, incarnation, address } = request;
     proposeMembership(
@@ -359,8 +369,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Returns the join requests of members that have moved: this node has reached them at a new address, but the log
-   * still has their old address.
+   * Returns the join requests of members that have moved: this node has reached them at a new address, but
+   * the log still has their old address.
    */
   movedMemberJoinRequests(reachedAt: (name: string) => string | null): readonly JoinRequest[] {
     return this.#moved.confirmed(reachedAt, (id) => this.#addressOf(id));
@@ -415,12 +425,14 @@ export class ClusterMembers {
     if (memberSince !== null && committed.index > memberSince) {
       return reject('MEMBER_REPLACED', `this data directory is no longer a member of cluster "${own}"`);
     }
-    // A node that is repairing itself, or joining a recovered cluster, still knows its cluster or its former directory.
+    // A node that is repairing itself, or joining a recovered cluster, still knows its cluster or its former
+    // directory.
     const isEmpty = memberSince === null && clusterId === null && request.replaces === null;
     if (isEmpty && present.some((former) => !this.#withoutData.has(former))) this.#effects.wiped(name);
     if (memberSince === null) for (const former of present) this.#withoutData.add(former);
-    // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
-    // lack the leader's address, so the follower itself replies with instructions for adding that node.
+    // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other
+    // node may lack the leader's address, so the follower itself replies with instructions for adding that
+    // node.
     const isKnown =
       memberSince !== null || nodeNamesOf(committed.membership).has(name) || this.expectsNodeAt(address);
     const advice = notAMemberMessage(name) + describeUnclaimedRegistrations(committed.membership, address);
@@ -436,7 +448,10 @@ export class ClusterMembers {
     return this.#directory.identity.lastClients.filter(({ id }) => id !== name && this.hasName(id));
   }
 
-  /** Mentions `quorate recover` only if too many voters have come back without their data for any election to succeed. */
+  /**
+   * Mentions `quorate recover` only if too many voters have come back without their data for any election to
+   * succeed.
+   */
   #referToLeader(runtime: MembershipRuntime | null): PeerMessage {
     const leader = runtime?.raft.status().leader ?? null;
     if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
@@ -457,8 +472,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Returns all addresses to try for a node: from the log, from the settings, and from the node's own join request.
-   * After the node has moved, some of these addresses are outdated.
+   * Returns all addresses to try for a node: from the log, from the settings, and from the node's own join
+   * request. After the node has moved, some of these addresses are outdated.
    */
   #addressesOf(name: string): readonly PeerEndpoint[] {
     const records = this.#memberRecords
@@ -489,9 +504,9 @@ export class ClusterMembers {
   }
 
   /**
-   * If `address` is that of a member according to the log, the data directory or the settings: all known members with
-   * their addresses. Otherwise null. Addresses that other nodes have reported do not count, since those nodes may run
-   * on copied disks, for a rehearsal.
+   * If `address` is that of a member according to the log, the data directory or the settings: all known
+   * members with their addresses. Otherwise null. Addresses that other nodes have reported do not count,
+   * since those nodes may run on copied disks, for a rehearsal.
    */
   rosterContaining(address: string): readonly MemberRecord[] | null {
     const roster = this.#memberRecords;
@@ -510,10 +525,13 @@ export class ClusterMembers {
     return this.#memberRecords.find((each) => each.id === id)?.zone ?? null;
   }
 
-  /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
+  /**
+   * Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown.
+   */
   #addressOf(id: MemberId): string {
     const record = this.#memberRecords.find((each) => each.id === id);
-    // No peer reports that the only member has moved, so its settings count, unless a client has set its address.
+    // No peer reports that the only member has moved, so its settings count, unless a client has set its
+    // address.
     const isAlone = this.#memberships.every(
       (each) =>
         membersOf(each).join() === id &&

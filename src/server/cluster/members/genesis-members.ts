@@ -4,7 +4,10 @@ import type { IdentityRecord } from '../../../storage/index.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { memberId } from '../../../wire/names/member-id.ts';
 
-/** Returns the cluster's initial membership: the voters in the genesis record. It applies until the first change. */
+/**
+ * Returns the cluster's initial membership: the voters in the genesis record. It applies until the first
+ * change.
+ */
 export function genesisMembership(genesis: Genesis): MembershipAt {
   const voters = genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation)).toSorted();
   return { index: 0, membership: { voters, outgoing: [], learners: [] } };
@@ -24,7 +27,10 @@ export function clusterIdOf({ genesis, replaces }: IdentityRecord): string | nul
   return genesis?.clusterId ?? replaces?.clusterId ?? null;
 }
 
-/** Returns the genesis record of a node's cluster, or of the recovered cluster for which it has given up its data. */
+/**
+ * Returns the genesis record of a node's cluster, or of the recovered cluster for which it has given up its
+ * data.
+ */
 export function latestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
   return genesis ?? replaces?.recoveredCluster ?? null;
 }

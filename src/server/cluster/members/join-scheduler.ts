@@ -1,6 +1,6 @@
 /**
- * Sends join requests, with which a node asks to become a member or learns the current membership (cluster-members.ts
- * responds to them). They are sent in these cases:
+ * Sends join requests, with which a node asks to become a member or learns the current membership
+ * (cluster-members.ts responds to them). They are sent in these cases:
  *
  *   the data directory is new          from the start until the node is a member
  *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
@@ -29,9 +29,14 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 
 export interface JoinSchedulerOptions {
   readonly clock: Clock;
-  /** The interval for checking whether this node must ask for the membership. It is longer than an election takes. */
+  /**
+   * The interval for checking whether this node must ask for the membership. It is longer than an election
+   * takes.
+   */
   readonly everyMs: Millis;
-  /** Builds the join request. It is built anew each time, because the node may have become a member meanwhile. */
+  /**
+   * Builds the join request. It is built anew each time, because the node may have become a member meanwhile.
+   */
   readonly buildRequest: () => JoinRequest;
   /** Returns all other nodes if this node is not a member or has no leader; otherwise none. */
   readonly peers: () => readonly PeerEndpoint[];
@@ -43,7 +48,10 @@ export interface JoinSchedulerOptions {
 
 export interface JoinSchedulerEffects {
   admitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void;
-  /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
+  /**
+   * Called when the cluster has permanently removed this node's data directory from the membership, or
+   * replaced it.
+   */
   replaced(reason: string): void;
   /** Called with a log message whenever a peer gives a new reason why this node cannot join yet. */
   onWaiting(reason: string): void;
@@ -57,14 +65,17 @@ export interface JoinSchedulerEffects {
 }
 
 /**
- * How long peers must keep reporting that another process runs under this node's name before this node stops. The wait
- * is extended to twice `everyMs` if that is longer. A few reports may be a false alarm: a peer's connection to a dead
- * machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts).
+ * How long peers must keep reporting that another process runs under this node's name before this node stops.
+ * The wait is extended to twice `everyMs` if that is longer. A few reports may be a false alarm: a peer's
+ * connection to a dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts).
  */
 const DUPLICATE_CONFIRM_MS: Millis = 5_000;
 const DUPLICATE_RESET_MS: Millis = 3_000;
 
-/** How often the nodes to ask are chosen. A member is asked if it was missing twice in a row: after 0.5 to 1 s. */
+/**
+ * How often the nodes to ask are chosen. A member is asked if it was missing twice in a row: after 0.5 to
+ * 1 s.
+ */
 const CHOOSE_INTERVAL_MS: Millis = 500;
 
 /** How long a rejected certificate is reported. A peer that keeps it is rejected again every second. */
@@ -75,8 +86,8 @@ export class JoinScheduler {
   readonly #options: JoinSchedulerOptions;
   readonly #effects: JoinSchedulerEffects;
   /**
-   * Each peer's latest reason for rejecting this node's join request. A NO_QUORUM rejection is not stored, because it
-   * means only that the peer is unable to decide on the request.
+   * Each peer's latest reason for rejecting this node's join request. A NO_QUORUM rejection is not stored,
+   * because it means only that the peer is unable to decide on the request.
    */
   readonly #rejections = new Map<string, string>();
   /** The latest response of each peer that is empty, too. */
@@ -108,12 +119,17 @@ export class JoinScheduler {
     return [...this.#rejections.values()].at(-1) ?? null;
   }
 
-  /** Returns the latest reason that `peer` gave for rejecting this node's join request; null if there is none. */
+  /**
+   * Returns the latest reason that `peer` gave for rejecting this node's join request; null if there is none.
+   */
   lastRejectionBy(peer: string): string | null {
     return this.#rejections.get(peer) ?? this.#empty.get(peer) ?? null;
   }
 
-  /** The peers whose certificate this node has just rejected. Every node asks a missing member, so every node knows. */
+  /**
+   * The peers whose certificate this node has just rejected. Every node asks a missing member, so every node
+   * knows.
+   */
   get rejectedCertificates(): readonly RejectedPeer[] {
     const since = this.#options.clock.now() - REJECTION_REPORT_MS;
     return [...this.#certificateRejections].flatMap(([peer, { at, message }]) =>
@@ -127,9 +143,9 @@ export class JoinScheduler {
   }
 
   /**
-   * Asks the other nodes for the current membership immediately. Called when a handshake fails because one of the two nodes
-   * does not recognize the other as a member. Such a failure suggests that the membership has changed. Also called
-   * when this node has learned the address of a member.
+   * Asks the other nodes for the current membership immediately. Called when a handshake fails because one of
+   * the two nodes does not recognize the other as a member. Such a failure suggests that the membership has
+   * changed. Also called when this node has learned the address of a member.
    */
   requestNow(): void {
     if (this.#isStopped) return;
@@ -168,7 +184,9 @@ export class JoinScheduler {
     this.#sendRequests();
   }
 
-  /** Directs the requests to the nodes that must be asked now. Does nothing if those are being asked already. */
+  /**
+   * Directs the requests to the nodes that must be asked now. Does nothing if those are being asked already.
+   */
   #sendRequests(): void {
     const { buildRequest, missing } = this.#options;
     const all = this.#targetsAll || buildRequest().memberSince === null ? this.#options.peers() : [];
@@ -200,13 +218,14 @@ export class JoinScheduler {
   #onRejected(peer: string, reason: string, code: ErrorCode): void {
     if (this.#isStopped) return;
     this.#empty.delete(peer);
-    // Any node can return WRONG_CLUSTER, because the cluster name is compared first. Only members give the other codes.
+    // Any node can return WRONG_CLUSTER, because the cluster name is compared first. Only members give the
+    // other codes.
     if (code === 'NOT_BOOTSTRAPPED') this.#empty.set(peer, reason);
     else if (code !== 'WRONG_CLUSTER') this.#effects.onMemberFound(peer);
     if (code === 'MEMBER_REPLACED') return this.#effects.replaced(reason);
     if (code === 'MEMBER_RUNNING') return this.#onDuplicateReported(reason);
-    // This version of Quorate does not support the cluster's feature level (format and protocol version), so stop.
-    // Nodes before 0.3 say that with PROTOCOL_MISMATCH.
+    // This version of Quorate does not support the cluster's feature level (format and protocol version), so
+    // stop. Nodes before 0.3 say that with PROTOCOL_MISMATCH.
     if (code === 'FORMAT_UNSUPPORTED' || code === 'PROTOCOL_MISMATCH') {
       return this.#effects.failed(new QuorateError('FORMAT_UNSUPPORTED', reason));
     }

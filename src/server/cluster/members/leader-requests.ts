@@ -1,7 +1,8 @@
 /**
  * Carries out the administrative requests that only the leader can: changes of members, and the routes with
- * `to: 'leader'`. On the leader, a change waits for the one before it, and is acknowledged when its final membership is
- * committed. A follower forwards the request over its peer connection, so a client cannot name another sender:
+ * `to: 'leader'`. On the leader, a change waits for the one before it, and is acknowledged when its final
+ * membership is committed. A follower forwards the request over its peer connection, so a client cannot name
+ * another sender:
  *
  *   the leader                          the follower
  *   has committed it, or rejects it     passes the response on, once its own list of members shows the change
@@ -37,7 +38,9 @@ export interface LeaderRequestRuntime {
 }
 
 export interface LeaderTasks {
-  /** Waits until this node has applied all that is committed. Then rejects unless the sender has the right. */
+  /**
+   * Waits until this node has applied all that is committed. Then rejects unless the sender has the right.
+   */
   readonly authorize: (sender: SenderIdentity, timeoutMs: Millis, task: LeaderTask) => Promise<void>;
   /** Runs the handler of the route on this node, and resolves with the JSON of its response. */
   readonly handle: (call: RouteCall, sender: SenderIdentity) => Promise<string>;
@@ -80,9 +83,9 @@ export class LeaderRequests {
   }
 
   /**
-   * Resolves when the change is committed: with true, or with false if this call had nothing to change. Rejects with
-   * the errors of `planMemberChange`, or with the outcome `unknown` if the change may have begun and the leader was
-   * lost or `timeoutMs` has passed.
+   * Resolves when the change is committed: with true, or with false if this call had nothing to change.
+   * Rejects with the errors of `planMemberChange`, or with the outcome `unknown` if the change may have begun
+   * and the leader was lost or `timeoutMs` has passed.
    */
   async changeMembers(change: MemberChange, sender: SenderIdentity, timeoutMs: Millis): Promise<boolean> {
     checkMemberChange(change);
@@ -91,7 +94,9 @@ export class LeaderRequests {
     throw new QuorateError('INTERNAL', `unexpected response to a membership change: ${result.type}`);
   }
 
-  /** Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`. */
+  /**
+   * Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`.
+   */
   async callRoute(call: RouteCall, sender: SenderIdentity, timeoutMs: Millis): Promise<string> {
     if (call.query.length > MAX_ROUTE_TEXT_LENGTH) {
       throw new QuorateError(
@@ -150,8 +155,8 @@ export class LeaderRequests {
   }
 
   /**
-   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the runtime stops.
-   * Heartbeats and election timeouts cause turns, so the deadlines need no timer.
+   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the
+   * runtime stops. Heartbeats and election timeouts cause turns, so the deadlines need no timer.
    */
   poll(): void {
     this.#nextPoll?.resolve();
@@ -176,7 +181,8 @@ export class LeaderRequests {
     }
     this.#openCount += 1;
     try {
-      // A leader that was replaced without noticing would otherwise respond "nothing to change" from an old membership.
+      // A leader that was replaced without noticing would otherwise respond "nothing to change" from an old
+      // membership.
       await this.#node.authorize(open.sender, Math.max(1, this.#remainingMs(open)), open.task);
       return await work();
     } finally {

@@ -24,7 +24,10 @@ import { isAddress } from './peer-address.ts';
 
 type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type: T }>;
 
-/** Describes a change for the audit log and for traces. It leaves out the parts of a URL that may hold a password. */
+/**
+ * Describes a change for the audit log and for traces. It leaves out the parts of a URL that may hold a
+ * password.
+ */
 export function describeMemberChange(change: MemberChange): string {
   if (change.type === 'place') {
     return change.placement === null
@@ -36,7 +39,10 @@ export function describeMemberChange(change: MemberChange): string {
   return `${change.type === 'register' ? 'add' : change.type} ${change.id}${role}${where}`;
 }
 
-/** Throws INVALID_ARGUMENT if the change is invalid whatever the members are. A valid one fits a message to the leader. */
+/**
+ * Throws INVALID_ARGUMENT if the change is invalid whatever the members are. A valid one fits a message to
+ * the leader.
+ */
 export function checkMemberChange(change: MemberChange): void {
   if (change.type === 'place') return;
   const valid = nameKind.parse(change.id);
@@ -53,8 +59,8 @@ export function checkMemberChange(change: MemberChange): void {
 }
 
 /**
- * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT, NO_QUORUM
- * or UNAVAILABLE.
+ * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT,
+ * NO_QUORUM or UNAVAILABLE.
  */
 export function planMemberChange(change: MemberChange, context: MembershipContext): Membership | null {
   const { status, roster } = context;
@@ -74,7 +80,10 @@ export function planMemberChange(change: MemberChange, context: MembershipContex
   return next;
 }
 
-/** Whether a membership is as the change asks. A change of voters counts only once the joint membership has ended. */
+/**
+ * Whether a membership is as the change asks. A change of voters counts only once the joint membership has
+ * ended.
+ */
 export function isChangeApplied(change: MemberChange, membership: Membership): boolean {
   if (change.type === 'place') return isSamePlacement(change.placement, membership.placement ?? null);
   const { name, registration } = findMember(change.id, membership);
@@ -97,7 +106,10 @@ export function isChangeApplied(change: MemberChange, membership: Membership): b
 }
 
 interface FoundMember {
-  /** The name of a member or of an invited node; null if there is none, or if no node has claimed the registration. */
+  /**
+   * The name of a member or of an invited node; null if there is none, or if no node has claimed the
+   * registration.
+   */
   readonly name: string | null;
   readonly registration: Registration | null;
 }
@@ -167,8 +179,8 @@ function placedMembers({ status, roster, isUp }: MembershipContext): readonly Pl
 }
 
 /**
- * Returns a membership that lists the node as invited, which allows it to join. A node that wants to join sends a join
- * request every second; its first request after the invitation makes it a learner.
+ * Returns a membership that lists the node as invited, which allows it to join. A node that wants to join
+ * sends a join request every second; its first request after the invitation makes it a learner.
  */
 function planInvitation(
   { id: name, isReplica }: ChangeOfType<'add'>,
@@ -239,7 +251,10 @@ function placementDecides(): QuorateError {
   );
 }
 
-/** The members dial the new address too. A node that still runs at the old one reports that (moved-members.ts). */
+/**
+ * The members dial the new address too. A node that still runs at the old one reports that
+ * (moved-members.ts).
+ */
 function planUpdate(
   change: ChangeOfType<'update'>,
   membership: Membership,

@@ -9,7 +9,10 @@ import type { NodeSettings } from '../../config/settings.ts';
 export interface MemberInfo {
   /** The node's name. */
   readonly id: string;
-  /** The member id: the node's name and the random id of its data directory. null before the cluster is bootstrapped. */
+  /**
+   * The member id: the node's name and the random id of its data directory. null before the cluster is
+   * bootstrapped.
+   */
   readonly member: MemberId | null;
   readonly peer: string;
   readonly zone: string | null;
@@ -25,8 +28,8 @@ export interface MemberList {
 }
 
 /**
- * Returns one entry for each node name. If two members have the same name (the node is rejoining with a new data
- * directory), the former one is listed until it is finally replaced.
+ * Returns one entry for each node name. If two members have the same name (the node is rejoining with a new
+ * data directory), the former one is listed until it is finally replaced.
  */
 export function listMembers(
   membership: Membership,
@@ -56,7 +59,10 @@ export function configuredMembers({ id: self, peers, zone }: NodeSettings): Memb
   return { members, invited: [], registrations: [], placement: null };
 }
 
-/** A joint membership is half of a change: the new voters do not count as voters yet, and the former ones still do. */
+/**
+ * A joint membership is half of a change: the new voters do not count as voters yet, and the former ones
+ * still do.
+ */
 function roleOf(id: MemberId, membership: Membership): MemberInfo['role'] {
   const { voters, outgoing, learners } = membership;
   if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) {

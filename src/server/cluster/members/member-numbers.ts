@@ -1,4 +1,7 @@
-/** The 64-bit numbers by which clients of etcd know the members. They are written in hex, as `etcdctl` prints them. */
+/**
+ * The 64-bit numbers by which clients of etcd know the members. They are written in hex, as `etcdctl` prints
+ * them.
+ */
 import { createHash } from 'node:crypto';
 
 import type { Registration } from '../../../raft/contract/membership.ts';

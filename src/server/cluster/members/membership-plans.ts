@@ -1,6 +1,6 @@
 /**
- * Calculates the next membership for a node that asks to join, or that reports another address, zone or feature level.
- * Pure functions.
+ * Calculates the next membership for a node that asks to join, or that reports another address, zone or
+ * feature level. Pure functions.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
@@ -16,7 +16,9 @@ import { isReachable } from './moved-members.ts';
 import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 
 export interface JoiningNode extends MemberRecord {
-  /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
+  /**
+   * If the joining node reports that it has lost its data directory, its previous member id; otherwise null.
+   */
   readonly replaces: MemberId | null;
 }
 
@@ -34,8 +36,9 @@ export interface MembershipContext {
 }
 
 /**
- * A member must be disconnected for this long before a node with the same name and a new data directory may replace it.
- * A node that merely restarts is back sooner, with its data. Safety does not depend on this value.
+ * A member must be disconnected for this long before a node with the same name and a new data directory may
+ * replace it. A node that merely restarts is back sooner, with its data. Safety does not depend on this
+ * value.
  */
 const REPLACE_AFTER_MS: Millis = 5_000;
 
@@ -54,7 +57,9 @@ export function notAMemberMessage(name: string): string {
   return `${name} is not a member; to add it, run quorate member add ${name}`;
 }
 
-/** Returns a sentence for a node that may have been added with another address than it has; '' if none was. */
+/**
+ * Returns a sentence for a node that may have been added with another address than it has; '' if none was.
+ */
 export function describeUnclaimedRegistrations({ registrations = [] }: Membership, address: string): string {
   return registrations.some(({ name }) => name === null)
     ? `. If it was added by peer address: no pending member matches its --peers address ${address}`
@@ -62,9 +67,9 @@ export function describeUnclaimedRegistrations({ registrations = [] }: Membershi
 }
 
 /**
- * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot join now.
- * The same entry gives the node's name to the registration with its address, so only one node can claim that.
- * placement/choose-voters.ts decides when the learner becomes a voter.
+ * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot
+ * join now. The same entry gives the node's name to the registration with its address, so only one node can
+ * claim that. placement/choose-voters.ts decides when the learner becomes a voter.
  */
 export function planJoin(joiner: JoiningNode, context: MembershipContext): Membership | string {
   const { status, roster, isUp, disconnectedMs } = context;
@@ -73,7 +78,8 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   const present = [...membership.voters, ...membership.learners].filter((id) => nodeNameOf(id) === name);
   if (present.includes(joiner.id)) return `${name} is being added`;
   const { invited = [], registrations = [] } = membership;
-  // A node keeps its number. So one that is a member, or that has a registration, claims no other registration.
+  // A node keeps its number. So one that is a member, or that has a registration, claims no other
+  // registration.
   const mayClaim = present.length === 0 && !registrations.some((each) => each.name === name);
   const claimed = mayClaim ? findUnclaimedRegistration(membership, joiner.address) : undefined;
   if (present.length === 0 && claimed === undefined && !invited.includes(name)) {
@@ -108,8 +114,8 @@ export function addressesExcept(name: string, roster: readonly MemberRecord[]): 
 }
 
 /**
- * Returns a membership with the new address of a member that has moved. Returns null if the address is unchanged or
- * unreachable for the others, or if the membership cannot change now.
+ * Returns a membership with the new address of a member that has moved. Returns null if the address is
+ * unchanged or unreachable for the others, or if the membership cannot change now.
  */
 export function planAddressChange(
   { id, address }: MemberRecord,
@@ -124,7 +130,10 @@ export function planAddressChange(
   };
 }
 
-/** Returns a membership with the zones that the members report. Returns null if it has them, or cannot change now. */
+/**
+ * Returns a membership with the zones that the members report. Returns null if it has them, or cannot change
+ * now.
+ */
 export function planZoneUpdate({ status, roster }: MembershipContext): Membership | null {
   const { membership, mayReconfigure } = status;
   const isCurrent = roster.every(({ id, zone = null }) => zone === zoneOf(membership, id));
@@ -132,8 +141,8 @@ export function planZoneUpdate({ status, roster }: MembershipContext): Membershi
 }
 
 /**
- * Returns a membership with the highest feature level (format and protocol version) that all members support. Returns
- * null if the level cannot be raised now.
+ * Returns a membership with the highest feature level (format and protocol version) that all members support.
+ * Returns null if the level cannot be raised now.
  */
 export function planFeatureLevelUpgrade(
   { status, roster }: MembershipContext,

@@ -1,6 +1,6 @@
 /**
- * Finds members that have moved to another address. Of any two nodes, the one with the smaller name dials the other. So
- * a node that has moved cannot simply reconnect; its peers must first learn the new address:
+ * Finds members that have moved to another address. Of any two nodes, the one with the smaller name dials the
+ * other. So a node that has moved cannot simply reconnect; its peers must first learn the new address:
  *
  *   n3 has moved     n1 still dials the old address. n3 notices that n1 has not connected, and sends it a join request
  *                    (join-scheduler.ts)
@@ -18,9 +18,9 @@ import { isLoopback } from '../../../wire/names/networks.ts';
 interface ReportedAddress {
   readonly request: JoinRequest;
   /**
-   * The member's address in the log at the time when its join request arrived. Once the log has a different address,
-   * the request is ignored. Otherwise two peers that reach the member at different addresses would keep overwriting
-   * each other's address in the log.
+   * The member's address in the log at the time when its join request arrived. Once the log has a different
+   * address, the request is ignored. Otherwise two peers that reach the member at different addresses would
+   * keep overwriting each other's address in the log.
    */
   readonly replaces: string;
 }
@@ -29,8 +29,8 @@ export class MovedMembers {
   readonly #reported = new Map<MemberId, ReportedAddress>();
 
   /**
-   * Stores a member's join request. Returns true if its address differs from that of the previous request. Do not call
-   * it for non-members, whose requests could fill the memory.
+   * Stores a member's join request. Returns true if its address differs from that of the previous request. Do
+   * not call it for non-members, whose requests could fill the memory.
    */
   record(id: MemberId, request: JoinRequest, inLog: string): boolean {
     const isNew = this.#reported.get(id)?.request.address !== request.address;
@@ -49,8 +49,8 @@ export class MovedMembers {
   }
 
   /**
-   * Returns the join requests of members that this node has reached at a new address. `reachedAt` returns the address
-   * at which this node has dialed a member, or null; `inLog` returns the member's address in the log.
+   * Returns the join requests of members that this node has reached at a new address. `reachedAt` returns the
+   * address at which this node has dialed a member, or null; `inLog` returns the member's address in the log.
    */
   confirmed(
     reachedAt: (name: string) => string | null,
@@ -65,8 +65,8 @@ export class MovedMembers {
 }
 
 /**
- * Whether the other members can reach a node at this address. A loopback address works only if the whole cluster is on
- * one machine.
+ * Whether the other members can reach a node at this address. A loopback address works only if the whole
+ * cluster is on one machine.
  */
 export function isReachable(address: string, others: readonly string[]): boolean {
   return !isLoopbackAddress(address) || others.every(isLoopbackAddress);

@@ -20,7 +20,10 @@ import { findLeaderStatus, mayRejoin, type PeerPoll, splitBrainKindOf } from './
 const PAUSE_MS: Millis = 2_000;
 /** How long an alarm lasts after the last contact with the other cluster. */
 const ALARM_MS: Millis = 10_000;
-/** How long a replaced cluster may serve without an alarm. It usually meets its recovered cluster and stops within 2 s. */
+/**
+ * How long a replaced cluster may serve without an alarm. It usually meets its recovered cluster and stops
+ * within 2 s.
+ */
 const OUTLIVED_MS: Millis = 5_000;
 
 export interface PeerPollerOptions {
@@ -69,7 +72,9 @@ export class PeerPoller {
     return [...this.#conflicts.values()].flatMap(({ fork }) => fork ?? []);
   }
 
-  /** The old nodes that have not joined again, and keep writes that may be lost, with their client addresses. */
+  /**
+   * The old nodes that have not joined again, and keep writes that may be lost, with their client addresses.
+   */
   get oldNodesWithLostWrites(): readonly NamedAddress[] {
     return this.#lastHeard
       .filter(({ keepsLostWrites, lineage }) => keepsLostWrites && lineage.length === 0)
@@ -108,7 +113,9 @@ export class PeerPoller {
     );
   }
 
-  /** Two rounds in a row must agree, because a leader takes a moment to notice that it has lost its majority. */
+  /**
+   * Two rounds in a row must agree, because a leader takes a moment to notice that it has lost its majority.
+   */
   #considerReturn(poll: PeerPoll): void {
     const { retired, nodeId } = this.#options.identity;
     const couldBefore = this.#couldReturn;

@@ -1,4 +1,7 @@
-/** Checks the peer statuses of nodes: whether a cluster works, whether a retired node may return, and which form a split brain. */
+/**
+ * Checks the peer statuses of nodes: whether a cluster works, whether a retired node may return, and which
+ * form a split brain.
+ */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { PeerStatus } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
@@ -25,9 +28,10 @@ export function recoveryBlocker(poll: PeerPoll): string | null {
 }
 
 /**
- * Whether a retired node may give up its log and join its old cluster as a new member. That cluster must have a leader
- * and a majority without it. If another node is on record as `initialMember`, a recovered cluster may exist that waits for this node.
- * Then the initial member must say that it is no longer chosen, or the cluster must have removed it.
+ * Whether a retired node may give up its log and join its old cluster as a new member. That cluster must have
+ * a leader and a majority without it. If another node is on record as `initialMember`, a recovered cluster
+ * may exist that waits for this node. Then the initial member must say that it is no longer chosen, or the
+ * cluster must have removed it.
  */
 export function mayRejoin(poll: PeerPoll, initialMember: MemberId | null): boolean {
   const { own, heard } = poll;
@@ -67,7 +71,10 @@ function runningIn({ own, heard }: PeerPoll): readonly PeerStatus[] {
   return [own, ...heard].filter(({ state, lineage }) => state === 'running' && lineage[0] === own.lineage[0]);
 }
 
-/** Returns the names of the running voters if they are a majority. A node's own response overrides a link to it. */
+/**
+ * Returns the names of the running voters if they are a majority. A node's own response overrides a link to
+ * it.
+ */
 function runningMajority(poll: PeerPoll): readonly string[] | null {
   const { own, heard, busy } = poll;
   const running = runningIn(poll);

@@ -1,7 +1,7 @@
 /**
- * The rules for a standalone node. Such a node bootstraps a cluster whenever its data directory is empty. That is safe only
- * while no other node has its data, so the node must be, and must stay, the only member. Each check returns null for a
- * node that is not standalone.
+ * The rules for a standalone node. Such a node bootstraps a cluster whenever its data directory is empty.
+ * That is safe only while no other node has its data, so the node must be, and must stay, the only member.
+ * Each check returns null for a node that is not standalone.
  */
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
@@ -29,7 +29,10 @@ export function checkStandaloneDirectory(
   return checkStandaloneMembers(settings, (membership ?? genesisMembership(genesis)).membership);
 }
 
-/** Returns an error if there are other members. An invited node does not count: it has no data, and cannot join. */
+/**
+ * Returns an error if there are other members. An invited node does not count: it has no data, and cannot
+ * join.
+ */
 export function checkStandaloneMembers(settings: NodeSettings, membership: Membership): QuorateError | null {
   if (settings.standalone !== true) return null;
   const others = membersOf(membership)

@@ -1,7 +1,8 @@
 /**
- * Tracks the feature levels (format and protocol versions) that the members support (docs/internals/storage.md#feature-levels). A
- * member's level counts only after the member has been connected for ten seconds. So if a new version fails right after
- * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
+ * Tracks the feature levels (format and protocol versions) that the members support
+ * (docs/internals/storage.md#feature-levels). A member's level counts only after the member has been
+ * connected for ten seconds. So if a new version fails right after its start, the cluster's level has not
+ * been raised yet, and the node can still be downgraded.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
@@ -31,8 +32,8 @@ export class SupportedFeatureLevels {
   }
 
   /**
-   * Returns the highest feature level (format and protocol version) that all `members` support. Returns null unless all
-   * of them have been connected for `CONNECTED_MS`.
+   * Returns the highest feature level (format and protocol version) that all `members` support. Returns null
+   * unless all of them have been connected for `CONNECTED_MS`.
    */
   highestCommonLevel(members: readonly MemberId[], self: MemberId): number | null {
     const since = this.#clock.now() - CONNECTED_MS;

@@ -5,7 +5,10 @@ import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import { chooseVoters, type VoterCandidate } from './choose-voters.ts';
 
-/** The parts of a placement with its lists as text: `a=2,b=2,c=1` and `a,b`. A part that is null gets its default. */
+/**
+ * The parts of a placement with its lists as text: `a=2,b=2,c=1` and `a,b`. A part that is null gets its
+ * default.
+ */
 export interface PlacementText {
   readonly voters: string;
   readonly leader: string | null;
@@ -57,9 +60,9 @@ function parseZoneCount(text: string): ZoneCount {
 }
 
 /**
- * Returns the voters that the placement gives once the connected replicas have caught up. Throws INVALID_ARGUMENT if a
- * zone has too few members, and UNAVAILABLE if too few are connected: the placement would then wait, and move the votes
- * at a moment that no operator has chosen.
+ * Returns the voters that the placement gives once the connected replicas have caught up. Throws
+ * INVALID_ARGUMENT if a zone has too few members, and UNAVAILABLE if too few are connected: the placement
+ * would then wait, and move the votes at a moment that no operator has chosen.
  */
 export function checkPlacement(
   placement: Placement,

@@ -1,11 +1,13 @@
 /**
  * Decides which members vote. The first rule that applies gives the next membership:
  *
- * 1. A learner is removed if the voter that it was meant to replace, which has the same name, is connected again.
- * 2. A learner that has caught up replaces the voter with its name. Without a placement, any learner that has caught up
- *    becomes a voter, unless it was added as a replica. If it were promoted earlier, commits might have to wait for it
- *    (thesis §4.2.1).
- * 3. With a placement, each zone is filled in the order of `VOTER_RANKS`. A voter that loses its place becomes a replica.
+ * 1. A learner is removed if the voter that it was meant to replace, which has the same name, is connected
+ *    again.
+ * 2. A learner that has caught up replaces the voter with its name. Without a placement, any learner that has
+ *    caught up becomes a voter, unless it was added as a replica. If it were promoted earlier, commits might
+ *    have to wait for it (thesis §4.2.1).
+ * 3. With a placement, each zone is filled in the order of `VOTER_RANKS`. A voter that loses its place
+ *    becomes a replica.
  * 4. While that is impossible, ready replicas take the votes of absent voters of their own zones.
  */
 import type { Membership } from '../../../raft/contract/membership.ts';
@@ -19,7 +21,9 @@ export interface MemberCondition {
   readonly isConnected: boolean;
   /** It has applied every entry that was committed a moment ago. */
   readonly isCaughtUp: boolean;
-  /** It has been unresponsive, or has stored nothing that it was sent, for the placement's `replaceAfterMs`. */
+  /**
+   * It has been unresponsive, or has stored nothing that it was sent, for the placement's `replaceAfterMs`.
+   */
   readonly isAbsent: boolean;
   /** It responds, has enough space, and has been connected for some time or has just joined. */
   readonly isFit: boolean;
@@ -95,7 +99,10 @@ export function nextMembership(
   };
 }
 
-/** Chooses voters so that each zone keeps its present number. Returns null if they would have no connected majority. */
+/**
+ * Chooses voters so that each zone keeps its present number. Returns null if they would have no connected
+ * majority.
+ */
 function replaceAbsentVoters(candidates: readonly VoterCandidate<MemberId>[]): readonly MemberId[] | null {
   const zones = candidates.filter(({ rank }) => rank !== 'ready replica').map(({ zone }) => zone);
   const voters = [...new Set(zones)].map((zone) => ({
@@ -117,7 +124,10 @@ function rankOf(
   return isConnected ? 'voter' : 'disconnected voter';
 }
 
-/** Fills every zone of the placement, or none. The voters are sorted. Among equal candidates the earlier one wins. */
+/**
+ * Fills every zone of the placement, or none. The voters are sorted. Among equal candidates the earlier one
+ * wins.
+ */
 export function chooseVoters<Id extends string>(
   placement: { readonly voters: readonly { readonly zone: string | null; readonly count: number }[] },
   candidates: readonly VoterCandidate<Id>[],
@@ -134,8 +144,8 @@ export function chooseVoters<Id extends string>(
 }
 
 /**
- * Makes all other members learners. A former voter is dropped if its node has come back with a new data directory. A
- * new voter no longer awaits a promotion.
+ * Makes all other members learners. A former voter is dropped if its node has come back with a new data
+ * directory. A new voter no longer awaits a promotion.
  */
 export function withVoters(membership: Membership, voters: readonly MemberId[]): Membership {
   const demoted = membership.voters.filter((id) => !membership.learners.some(hasNameOf(id)));

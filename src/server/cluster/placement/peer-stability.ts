@@ -1,7 +1,8 @@
 /**
- * Records the trouble that this node has seen each peer have, so that votes and leadership move only to peers that are
- * likely to keep them. A voter is stable if, for its waiting time, it was connected, responded, did not lead and failed no
- * transfer. The waiting time doubles with each further failure within an hour, as leader or as the target of a transfer:
+ * Records the trouble that this node has seen each peer have, so that votes and leadership move only to peers
+ * that are likely to keep them. A voter is stable if, for its waiting time, it was connected, responded, did
+ * not lead and failed no transfer. The waiting time doubles with each further failure within an hour, as
+ * leader or as the target of a transfer:
  *
  *   failures        0 or 1    2       3       4       5        6        7 or more
  *   waiting time    10 s      20 s    40 s    80 s    160 s    320 s    10 min
@@ -30,7 +31,10 @@ interface PeerRecord {
   connectedAt: Millis | null;
   /** A connection that begins before this time counts as if it had always existed. */
   graceUntil: Millis;
-  /** Whether the end of a connection leaves `graceUntil` as it is. A joining node reconnects once it is admitted. */
+  /**
+   * Whether the end of a connection leaves `graceUntil` as it is. A joining node reconnects once it is
+   * admitted.
+   */
   readonly isJoining: boolean;
   troubleAt: Millis;
   failedAt: readonly Millis[];
@@ -49,7 +53,10 @@ export class PeerStability {
   #membership: Membership;
   #leader: KnownLeader | null = null;
 
-  /** A node that has just started has seen no trouble, so its first connection to each member counts as an old one. */
+  /**
+   * A node that has just started has seen no trouble, so its first connection to each member counts as an old
+   * one.
+   */
   constructor(membership: Membership, now: Millis) {
     this.#membership = membership;
     for (const id of membersOf(membership)) this.#peers.set(id, newRecord(now, { isJoining: false }));
@@ -89,8 +96,9 @@ export class PeerStability {
   }
 
   /**
-   * Checks the former leader when the next one is known. It has failed if it was lost, or if it soon gave the leadership
-   * to a less preferred zone, as a leader with a stalled disk does. A transfer to a more preferred zone is no trouble.
+   * Checks the former leader when the next one is known. It has failed if it was lost, or if it soon gave the
+   * leadership to a less preferred zone, as a leader with a stalled disk does. A transfer to a more preferred
+   * zone is no trouble.
    */
   onLeadershipChanged({ leader, term, isTransfer }: LeadershipStatus, now: Millis): void {
     const former = this.#leader;

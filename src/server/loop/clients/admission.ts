@@ -1,14 +1,15 @@
 /**
- * Admission control: decides which requests a node accepts. A node that accepted more than it can serve in time would
- * work on requests whose clients have already timed out. So the node rejects the excess immediately, and serves the other
- * requests at full speed.
+ * Admission control: decides which requests a node accepts. A node that accepted more than it can serve in
+ * time would work on requests whose clients have already timed out. So the node rejects the excess
+ * immediately, and serves the other requests at full speed.
  *
  * The limit of pending requests adapts to latency. If most requests of the last 100 ms used too much of their
- * timeout, the limit is lowered. If requests were rejected although the accepted ones were fast, the limit is raised.
+ * timeout, the limit is lowered. If requests were rejected although the accepted ones were fast, the limit is
+ * raised.
  *
  * The limit is divided among the principals by weight, and each principal's share equally among its
- * connections. A connection below its share may send requests even when the limit is reached. So only a client that
- * sends too much is rejected.
+ * connections. A connection below its share may send requests even when the limit is reached. So only a
+ * client that sends too much is rejected.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
@@ -26,39 +27,40 @@ import type { ClientRequest, RequestOrigin, RequestTable } from '../requests/req
 const SMALL_BYTES = 4 * 1024;
 const SMALL_REQUEST_HEADROOM = 1 / 4;
 /**
- * Extra memory, as a fraction of `maxOpenRequestBytes`, that is reserved for requests that keep a lease or session
- * alive.
+ * Extra memory, as a fraction of `maxOpenRequestBytes`, that is reserved for requests that keep a lease or
+ * session alive.
  */
 const RENEWAL_HEADROOM = 1 / 16;
 /**
- * The maximum total size of the pending lease and session renewals on one connection. Renewals have priority, so
- * without a limit one connection could delay all other requests. The limit is large enough to renew every lease that
- * can exist; only duplicate renewals can exceed it.
+ * The maximum total size of the pending lease and session renewals on one connection. Renewals have priority,
+ * so without a limit one connection could delay all other requests. The limit is large enough to renew every
+ * lease that can exist; only duplicate renewals can exceed it.
  */
 const MAX_OPEN_RENEWAL_BYTES = 1024 * 1024;
 /**
- * A renewal request up to this size skips the check against `MAX_OPEN_RENEWAL_BYTES`. The connection's limit of
- * requests in flight already bounds the total size of such small requests.
+ * A renewal request up to this size skips the check against `MAX_OPEN_RENEWAL_BYTES`. The connection's limit
+ * of requests in flight already bounds the total size of such small requests.
  */
 const SMALL_RENEWAL_BYTES = 512;
 /**
- * A request counts as late if it takes more than this fraction of its timeout. When most requests are late, the node
- * lowers its limit of open requests. The fraction is small because the timeout must also cover the network delay, a
- * retry, and the time to work off the requests that were already accepted.
+ * A request counts as late if it takes more than this fraction of its timeout. When most requests are late,
+ * the node lowers its limit of open requests. The fraction is small because the timeout must also cover the
+ * network delay, a retry, and the time to work off the requests that were already accepted.
  */
 const LATE_TIMEOUT_FRACTION = 1 / 4;
 /**
- * Requests with a shorter timeout than this are ignored when the limit of open requests is adapted to latency. A write
- * takes about this long even on an idle node, so such a request can be late without any overload.
+ * Requests with a shorter timeout than this are ignored when the limit of open requests is adapted to
+ * latency. A write takes about this long even on an idle node, so such a request can be late without any
+ * overload.
  */
 const MIN_SAMPLED_TIMEOUT_MS = 20;
 const WINDOW_MS = 100;
 const DECREASE_FACTOR = 0.8;
 const INCREASE_FACTOR = 1.1;
 /**
- * Sets a hard limit for open requests: `HARD_LIMIT_FACTOR` times the initial adaptive limit (`initialOpenLimit`). A
- * connection that uses less than its fair share may exceed the adaptive limit, but not this one. Otherwise many new
- * principals, each within its share, could overload the node.
+ * Sets a hard limit for open requests: `HARD_LIMIT_FACTOR` times the initial adaptive limit
+ * (`initialOpenLimit`). A connection that uses less than its fair share may exceed the adaptive limit, but
+ * not this one. Otherwise many new principals, each within its share, could overload the node.
  */
 const HARD_LIMIT_FACTOR = 2;
 
@@ -82,7 +84,9 @@ export class AdmissionControl {
     this.#limits = { write: new AdaptiveLimit(limits), read: new AdaptiveLimit(limits) };
   }
 
-  /** Adapts the limits to the latencies of the last window, if that has ended. Called when requests arrive. */
+  /**
+   * Adapts the limits to the latencies of the last window, if that has ended. Called when requests arrive.
+   */
   adapt(now: Millis): void {
     if (now < this.#windowEndsAt) return;
     this.#windowEndsAt = now + WINDOW_MS;
@@ -142,8 +146,8 @@ export class AdmissionControl {
   }
 
   /**
-   * Uses a request's latency to adapt the limit of open requests. Call it when the request is completed. Also call it
-   * when the request times out, unless the cluster has no leader.
+   * Uses a request's latency to adapt the limit of open requests. Call it when the request is completed. Also
+   * call it when the request times out, unless the cluster has no leader.
    */
   recordLatency(request: ClientRequest): void {
     if (!isLatencySampled(request)) return;
@@ -160,8 +164,8 @@ export class AdmissionControl {
 }
 
 /**
- * Returns true if the request's latency is a measure of the node's load. Returns false for writes that have priority
- * and for reads that need no leader, because those requests bypass the queues.
+ * Returns true if the request's latency is a measure of the node's load. Returns false for writes that have
+ * priority and for reads that need no leader, because those requests bypass the queues.
  */
 function isLatencySampled(request: ClientRequest): boolean {
   return request.kind === 'write' ? isSheddable(request.operation) : request.level === 'linearizable';
@@ -172,9 +176,9 @@ class AdaptiveLimit {
   readonly #min: number;
   #limit: number;
   /**
-   * `#totalWeight` is the sum of the timeouts (in milliseconds) of all requests that finished in the current 100 ms
-   * window. `#lateWeight` is the same sum for the requests that were late. Requests are weighted by their timeout so
-   * that a principal with short timeouts cannot lower the limit for all principals.
+   * `#totalWeight` is the sum of the timeouts (in milliseconds) of all requests that finished in the current
+   * 100 ms window. `#lateWeight` is the same sum for the requests that were late. Requests are weighted by
+   * their timeout so that a principal with short timeouts cannot lower the limit for all principals.
    */
   #totalWeight = 0;
   #lateWeight = 0;

@@ -1,8 +1,8 @@
 /**
- * Limits the memory that clients use in the node, over WebSocket and HTTP: responses that they have not read yet,
- * messages that are queued for them, and their requests and open calls. A slow connection is normal, so each
- * client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so there is also a
- * total limit. Responses to reads may fill half of the total limit (the read budget):
+ * Limits the memory that clients use in the node, over WebSocket and HTTP: responses that they have not read
+ * yet, messages that are queued for them, and their requests and open calls. A slow connection is normal, so
+ * each client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so
+ * there is also a total limit. Responses to reads may fill half of the total limit (the read budget):
  *
  *   condition                                     effect
  *   less than half of the read budget is used     no read waits
@@ -13,7 +13,8 @@
  *   the whole limit is used                       the principal that holds most for responses loses the connection
  *                                                 that has stalled longest
  *
- * In both cases, connections without credentials go first. So they cannot make a node disconnect any other client.
+ * In both cases, connections without credentials go first. So they cannot make a node disconnect any other
+ * client.
  */
 import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
@@ -22,19 +23,20 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /**
- * When a memory limit is exceeded, clients are disconnected until usage has fallen to this fraction of the limit.
- * Finding the slowest clients scans all clients, so the margin keeps that scan rare.
+ * When a memory limit is exceeded, clients are disconnected until usage has fallen to this fraction of the
+ * limit. Finding the slowest clients scans all clients, so the margin keeps that scan rare.
  */
 const LOW_WATER_FRACTION = 7 / 8;
 /**
- * The fraction of the client memory limit that read responses may use. The rest is for data that cannot be delayed:
- * results of writes, and incoming requests.
+ * The fraction of the client memory limit that read responses may use. The rest is for data that cannot be
+ * delayed: results of writes, and incoming requests.
  */
 const SHARE_FOR_READS = 1 / 2;
 const SHARE_FOR_REQUESTS = 1 / 2;
 /**
- * While reads wait for memory, a client that makes no progress for this long is disconnected. The time is long because
- * progress is visible only when a whole frame was sent, which takes many seconds on a slow, shared link.
+ * While reads wait for memory, a client that makes no progress for this long is disconnected. The time is
+ * long because progress is visible only when a whole frame was sent, which takes many seconds on a slow,
+ * shared link.
  */
 const STALLED_MS = 30_000;
 const STALL_CHECK_INTERVAL_MS = 1_000;
@@ -50,8 +52,9 @@ export class Reservation {
   sentBytes = 0;
   waitingBytes = 0;
   /**
-   * When the client last made progress. If this object counts responses, progress means that the socket's send buffer
-   * shrank or was empty. If it counts requests, progress means that a whole request arrived; single bytes do not count.
+   * When the client last made progress. If this object counts responses, progress means that the socket's
+   * send buffer shrank or was empty. If it counts requests, progress means that a whole request arrived;
+   * single bytes do not count.
    */
   lastProgressAt: Millis;
   isOpen = true;
@@ -97,8 +100,8 @@ export class ClientMemory implements ResponseMemory {
   }
 
   /**
-   * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after `close`.
-   * `principal` is null for a connection that has shown no credentials.
+   * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after
+   * `close`. `principal` is null for a connection that has shown no credentials.
    */
   open(principal: Principal | null, disconnect: () => void, use: MemoryUse = 'responses'): Reservation {
     const reservation = new Reservation(this.#pools[use].open(principal), this.#clock.now(), disconnect, use);
@@ -117,7 +120,10 @@ export class ClientMemory implements ResponseMemory {
     this.#cancelStallCheck = null;
   }
 
-  /** Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes` elsewhere. */
+  /**
+   * Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes`
+   * elsewhere.
+   */
   setUsage(reservation: Reservation, sentBytes: number, waitingBytes = reservation.waitingBytes): void {
     const before = reservation.bytes;
     // Usually the kernel takes each frame immediately, so that the client holds nothing before and after.
@@ -172,8 +178,8 @@ export class ClientMemory implements ResponseMemory {
   }
 
   /**
-   * Releases the memory that `reserve` has reserved. Call it at the end of an event-loop turn, after `setUsage` has
-   * accounted for all responses of the turn.
+   * Releases the memory that `reserve` has reserved. Call it at the end of an event-loop turn, after
+   * `setUsage` has accounted for all responses of the turn.
    */
   releasePendingResponses(): void {
     if (this.#pendingResponseBytes === 0) return;
@@ -205,7 +211,10 @@ export class ClientMemory implements ResponseMemory {
     });
   }
 
-  /** Disconnects clients while `isNeeded` returns true, in the order that the table at the top of this file gives. */
+  /**
+   * Disconnects clients while `isNeeded` returns true, in the order that the table at the top of this file
+   * gives.
+   */
   #disconnectWhile(isNeeded: () => boolean, use: MemoryUse): void {
     const holding = [...this.#clients].filter(
       (reservation) =>
@@ -231,8 +240,8 @@ const EVICTION_ORDER: Readonly<Record<MemoryUse, (one: Reservation, other: Reser
 };
 
 /**
- * Orders connections so that each belongs to the principal that holds most, for its weight, once the connections before
- * it are gone. The connections of one principal keep their order.
+ * Orders connections so that each belongs to the principal that holds most, for its weight, once the
+ * connections before it are gone. The connections of one principal keep their order.
  */
 function sortByLargestHolder(connections: readonly Reservation[]): readonly Reservation[] {
   const totals = new Map<BudgetAccount, number>();

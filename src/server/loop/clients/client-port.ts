@@ -1,8 +1,9 @@
 /**
- * The node's end of all client connections, whatever their protocol (api/connection.ts). All messages for a client from
- * one event-loop turn are delivered together. A client that does not read its responses gets backpressure: the node
- * stops reading from it, sends it no watch events, and does not serve its reads. So only the results of writes in
- * flight can accumulate. If those results become too large, the client is disconnected.
+ * The node's end of all client connections, whatever their protocol (api/connection.ts). All messages for a
+ * client from one event-loop turn are delivered together. A client that does not read its responses gets
+ * backpressure: the node stops reading from it, sends it no watch events, and does not serve its reads. So
+ * only the results of writes in flight can accumulate. If those results become too large, the client is
+ * disconnected.
  */
 
 import type { ApiConnection, ApiResponse, ClientInfo, ProtocolAdapter } from '../../../api/connection.ts';
@@ -20,19 +21,21 @@ import type { ClientMemory, Reservation } from './client-memory.ts';
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */
 const BUFFERED_BYTES_PAUSE = 1024 * 1024;
 /**
- * The target size of one delivery, which is one frame for a WebSocket client; one large response may exceed it. The SDK
- * accepts much larger frames.
+ * The target size of one delivery, which is one frame for a WebSocket client; one large response may exceed
+ * it. The SDK accepts much larger frames.
  */
 const FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * A client is disconnected if the unsent results of its writes exceed this size. This can happen only if the client
- * asks for large previous values and uses no session. A session has its own, much lower limit for results.
+ * A client is disconnected if the unsent results of its writes exceed this size. This can happen only if the
+ * client asks for large previous values and uses no session. A session has its own, much lower limit for
+ * results.
  */
 const MAX_UNSENT_BYTES = 64 * 1024 * 1024;
 
 /**
- * The maximum number of clients that get low-priority messages in one flush. A new leader, for example, is announced to
- * all clients. Sending that to ten thousand at once would delay votes, heartbeats and responses by 0.1 s.
+ * The maximum number of clients that get low-priority messages in one flush. A new leader, for example, is
+ * announced to all clients. Sending that to ten thousand at once would delay votes, heartbeats and responses
+ * by 0.1 s.
  */
 const MAX_NOTIFIED_PER_FLUSH = 100;
 
@@ -44,7 +47,10 @@ interface PortClient {
   /** The memory that the adapter holds for the client's requests. */
   readonly requestMemory: Reservation;
   closing: boolean;
-  /** True while the adapter holds too many unsent bytes, because the client does not read its responses fast enough. */
+  /**
+   * True while the adapter holds too many unsent bytes, because the client does not read its responses fast
+   * enough.
+   */
   paused: boolean;
 }
 
@@ -152,7 +158,10 @@ export class ClientPort {
     (isNotification(message) ? this.#withNotifications : this.#withResponses).add(connection);
   }
 
-  /** Closes the connection after all queued messages are sent, or immediately if the client has stopped reading. */
+  /**
+   * Closes the connection after all queued messages are sent, or immediately if the client has stopped
+   * reading.
+   */
   close(connection: ConnectionId): void {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
@@ -163,8 +172,8 @@ export class ClientPort {
 
   /** Delivers the queued messages of each client together. Called at the end of an event-loop turn. */
   flush(): void {
-    // Most event-loop turns have no response to send, so check for that first. Replacing `#withResponses` with a new
-    // set afterwards is cheaper than `clear()`.
+    // Most event-loop turns have no response to send, so check for that first. Replacing `#withResponses`
+    // with a new set afterwards is cheaper than `clear()`.
     if (this.#withResponses.size > 0) {
       for (const connection of this.#withResponses) {
         this.#withNotifications.delete(connection);
@@ -197,8 +206,8 @@ export class ClientPort {
   }
 
   /**
-   * Sends the client's queued messages until its send buffer is full. The other messages stay queued and unencoded,
-   * which costs little memory: they mostly refer to values that the state machine holds anyway.
+   * Sends the client's queued messages until its send buffer is full. The other messages stay queued and
+   * unencoded, which costs little memory: they mostly refer to values that the state machine holds anyway.
    */
   #flushClient(connection: ConnectionId, client: PortClient): void {
     const { adapter } = client;
@@ -247,7 +256,9 @@ export class ClientPort {
     this.#post({ type: 'clientSlow', connection, isSlow: false });
   }
 
-  /** Closes all connections. Queued messages are sent first, so that clients get the results of their writes. */
+  /**
+   * Closes all connections. Queued messages are sent first, so that clients get the results of their writes.
+   */
   closeAll(reason: QuorateError): void {
     this.#cancelNextFlush?.();
     this.#cancelNextFlush = null;
@@ -286,17 +297,17 @@ function totalBytes(messages: readonly ApiResponse[]): number {
 }
 
 /**
- * Returns true for low-priority messages, which are sent after responses and watch events. They are small notifications
- * that may go to thousands of clients at once.
+ * Returns true for low-priority messages, which are sent after responses and watch events. They are small
+ * notifications that may go to thousands of clients at once.
  */
 function isNotification({ type }: ApiResponse): boolean {
   return type === 'progress' || type === 'topology' || type === 'goodbye';
 }
 
 /**
- * Checks what the type system cannot check in a request that an adapter has built in this process. For a WebSocket
- * client, the frame decoder makes these checks. The node then checks sizes and permissions for all clients alike.
- * Returns the request, or an `InvalidRequest` in its place, which fails only that request.
+ * Checks what the type system cannot check in a request that an adapter has built in this process. For a
+ * WebSocket client, the frame decoder makes these checks. The node then checks sizes and permissions for all
+ * clients alike. Returns the request, or an `InvalidRequest` in its place, which fails only that request.
  */
 function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: number): ReceivedMessage {
   if (request.type !== 'read' && request.type !== 'write' && request.type !== 'watch') return request;
@@ -319,8 +330,8 @@ function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: numbe
 }
 
 /**
- * Returns a number in `value` that no request may have, or null if there is none. Every `number` of a request is a
- * count, a revision or a duration, and every `bigint` is a signed 64-bit integer.
+ * Returns a number in `value` that no request may have, or null if there is none. Every `number` of a request
+ * is a count, a revision or a duration, and every `bigint` is a signed 64-bit integer.
  */
 function findInvalidNumber(value: unknown): number | bigint | null {
   if (typeof value === 'number') return Number.isSafeInteger(value) && value >= 0 ? null : value;

@@ -1,6 +1,6 @@
 /**
- * Handles client connections inside the node's event loop: admission, limits and responses. A connection is only a
- * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
+ * Handles client connections inside the node's event loop: admission, limits and responses. A connection is
+ * only a numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
 
 import type { ClientUsage } from '../../../admin/activity.ts';
@@ -64,7 +64,10 @@ import { notMemberRejection, respondToHello } from './handshake.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import { RequestAuditor } from './request-auditor.ts';
 
-/** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
+/**
+ * Clients send something at least every few seconds. A client that sends nothing for this long is
+ * disconnected.
+ */
 const IDLE_TIMEOUT_MS = 30_000;
 
 /**
@@ -299,8 +302,9 @@ export class ClientConnections {
   }
 
   /**
-   * Called when a client falls behind in reading its responses, and when it has caught up. The node does not read from
-   * a slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
+   * Called when a client falls behind in reading its responses, and when it has caught up. The node does not
+   * read from a slow client, so the idle timeout is suspended. The client port disconnects the client if
+   * necessary.
    */
   setSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
     const client = this.#clients.get(connection);
@@ -324,9 +328,9 @@ export class ClientConnections {
     if (client === undefined) return;
     this.#requests.now = now;
     this.#admission.adapt(now);
-    // Never lower `lastReceivedAt`. While a slow client is paused, `lastReceivedAt` is Infinity in order to suspend the
-    // idle timeout. A message that was received before the pause can still arrive here, and must not restart the
-    // timeout.
+    // Never lower `lastReceivedAt`. While a slow client is paused, `lastReceivedAt` is Infinity in order to
+    // suspend the idle timeout. A message that was received before the pause can still arrive here, and must
+    // not restart the timeout.
     client.lastReceivedAt = Math.max(client.lastReceivedAt, now);
     for (const message of messages) {
       if (!client.isHandshakeDone && !client.isLocal && message.type !== 'hello') {
@@ -581,8 +585,8 @@ export class ClientConnections {
   }
 
   /**
-   * Writes the audit records of audited writes that are still pending. Called when the node's event loop has stopped
-   * permanently.
+   * Writes the audit records of audited writes that are still pending. Called when the node's event loop has
+   * stopped permanently.
    */
   onHalted(): void {
     this.#audit?.recordUnresponsive();

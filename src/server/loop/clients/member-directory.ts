@@ -13,8 +13,8 @@ export class MemberDirectory {
   isDiskDegraded = false;
   readonly #view: LeaderView;
   /**
-   * The members of the newest committed membership. Right after a start, the list comes from the log and may be
-   * uncommitted. `#index` is then 0, so that clients prefer any other member list that they know.
+   * The members of the newest committed membership. Right after a start, the list comes from the log and may
+   * be uncommitted. `#index` is then 0, so that clients prefer any other member list that they know.
    */
   #members: readonly MemberId[];
   #index: LogIndex;
@@ -31,18 +31,22 @@ export class MemberDirectory {
   }
 
   /**
-   * True if this node is a member according to its own log. False on a node that was removed, and on a node that has
-   * just joined and has not fetched its data yet.
+   * True if this node is a member according to its own log. False on a node that was removed, and on a node
+   * that has just joined and has not fetched its data yet.
    */
   get hasSelf(): boolean {
     return this.#hasSelf;
   }
 
-  /** Applies a change of membership. Returns true if the committed members have changed and clients must be told. */
+  /**
+   * Applies a change of membership. Returns true if the committed members have changed and clients must be
+   * told.
+   */
   applyMembership({ membership, index, isCommitted }: EffectiveMembership): boolean {
     const members = membersOf(membership);
     this.#hasSelf = members.includes(this.#view.self);
-    // Clients are told only of committed changes: an uncommitted one may be overwritten, and its index reused.
+    // Clients are told only of committed changes: an uncommitted one may be overwritten, and its index
+    // reused.
     if (!isCommitted || (index === this.#index && members.join() === this.#members.join())) return false;
     this.#index = index;
     this.#members = members;
@@ -57,8 +61,9 @@ export class MemberDirectory {
   }
 
   /**
-   * Returns the client address for each node name. Two members can have the same name while a node that lost its data
-   * directory rejoins under a new member id. In that case, the member whose address is known takes precedence.
+   * Returns the client address for each node name. Two members can have the same name while a node that lost
+   * its data directory rejoins under a new member id. In that case, the member whose address is known takes
+   * precedence.
    */
   #addressesByName(): ReadonlyMap<string, string> {
     const found = new Map<string, string>();

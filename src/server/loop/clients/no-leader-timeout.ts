@@ -5,7 +5,10 @@ import type { ReadPath } from '../reads/read-path.ts';
 import type { WritePath } from '../writes/write-path.ts';
 import type { ClientConnections } from './connections.ts';
 
-/** While there is no leader, how often to look for requests that have begun to wait for one since the last look. */
+/**
+ * While there is no leader, how often to look for requests that have begun to wait for one since the last
+ * look.
+ */
 const RECHECK_MS = 50;
 
 interface NoLeaderTimeoutParts {
@@ -18,8 +21,8 @@ interface NoLeaderTimeoutParts {
 }
 
 /**
- * Decides when requests that need a leader are rejected because there is no leader. Requests first wait for `afterMs`,
- * because most elections end within that time.
+ * Decides when requests that need a leader are rejected because there is no leader. Requests first wait for
+ * `afterMs`, because most elections end within that time.
  */
 export class NoLeaderTimeout {
   readonly #parts: NoLeaderTimeoutParts;
@@ -41,7 +44,10 @@ export class NoLeaderTimeout {
     return this.#parts.view.leaderlessMs(now) >= this.#parts.afterMs;
   }
 
-  /** Returns the message for rejecting a request, or null if there is a leader or the wait for one is not over yet. */
+  /**
+   * Returns the message for rejecting a request, or null if there is a leader or the wait for one is not over
+   * yet.
+   */
   rejection(now: Millis): string | null {
     if (!this.hasExpired(now)) return null;
     const leaderlessMs = this.#parts.view.leaderlessMs(now);

@@ -9,7 +9,10 @@ import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
 import type { ClientConnections } from './connections.ts';
 
-/** The result of a read that has already failed. The client never gets it, because a request gets one response. */
+/**
+ * The result of a read that has already failed. The client never gets it, because a request gets one
+ * response.
+ */
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
 
 export function createReadResponses(

@@ -1,12 +1,13 @@
 /**
- * Staggers the reconnects of clients that a node rejects because it does not serve yet. All clients of a cluster try to
- * connect to a starting node. Rejecting thousands of them again and again would slow down its start.
+ * Staggers the reconnects of clients that a node rejects because it does not serve yet. All clients of a
+ * cluster try to connect to a starting node. Rejecting thousands of them again and again would slow down its
+ * start.
  */
 import type { Millis } from '../../../base/clock.ts';
 
 /**
- * The gap between the retry times that are assigned to rejected clients. Rejecting a client takes about 0.5 ms, so the
- * node spends about a tenth of its time on rejections.
+ * The gap between the retry times that are assigned to rejected clients. Rejecting a client takes about
+ * 0.5 ms, so the node spends about a tenth of its time on rejections.
  */
 const GAP_MS: Millis = 5;
 /** The longest retry delay, so that clients return soon after the node begins to serve. */

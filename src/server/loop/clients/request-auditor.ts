@@ -1,7 +1,8 @@
 /**
  * Selects the client requests that belong in the audit log, and records them. A write is recorded when it is
- * completed, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
- * skipped by their operation kind, without being decoded. The writes of the console are always recorded.
+ * completed, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary
+ * writes are skipped by their operation kind, without being decoded. The writes of the console are always
+ * recorded.
  */
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
 import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
@@ -47,8 +48,9 @@ const ALL_KEYS: SelectedKeys = { overlaps: () => true };
 /** The part of a write's audit record that is known before the write is acknowledged. */
 interface PendingAuditRecord extends Omit<AuditRecord, 'outcome'> {
   /**
-   * Set if the write revokes a lease that this node does not know. Either the lease does not exist, or this node has
-   * not yet applied the entry that created it. If the revocation has no effect, its audit record is omitted.
+   * Set if the write revokes a lease that this node does not know. Either the lease does not exist, or this
+   * node has not yet applied the entry that created it. If the revocation has no effect, its audit record is
+   * omitted.
    */
   readonly isLeaseUnknown?: true;
 }
@@ -64,8 +66,9 @@ type AuditSubject = Pick<
 >;
 
 /**
- * The most bytes of administrative records that may wait, for their outcome or for the file. One frame can have
- * thousands of administrative writes, and their records must not be dropped, so further ones are rejected.
+ * The most bytes of administrative records that may wait, for their outcome or for the file. One frame can
+ * have thousands of administrative writes, and their records must not be dropped, so further ones are
+ * rejected.
  */
 const MAX_ADMIN_BACKLOG_BYTES = 2 * 1_024 * 1_024;
 /** The size of a line apart from its keys. */
@@ -80,7 +83,9 @@ export class RequestAuditor {
   readonly #open = new Map<ClientRequest, PendingAuditRecord>();
   #openAdminBytes = 0;
 
-  /** `writes` and `reads` are the keys whose writes and reads are audited, or null if no keys are selected. */
+  /**
+   * `writes` and `reads` are the keys whose writes and reads are audited, or null if no keys are selected.
+   */
   constructor(
     auditLog: LoopAudit,
     machine: Pick<StateMachine, 'leaseOwner' | 'access'>,
@@ -134,8 +139,8 @@ export class RequestAuditor {
   }
 
   /**
-   * Records a rejected request if the reason is a missing permission, or a session that belongs to another principal.
-   * Rejections for other reasons are not audited.
+   * Records a rejected request if the reason is a missing permission, or a session that belongs to another
+   * principal. Rejections for other reasons are not audited.
    */
   recordRejection(
     { principal, address }: AuditedSender,
@@ -156,8 +161,8 @@ export class RequestAuditor {
   }
 
   /**
-   * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false if the
-   * write must be rejected, because it is administrative and the audit log cannot buffer its record.
+   * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false
+   * if the write must be rejected, because it is administrative and the audit log cannot buffer its record.
    */
   trackWrite(request: WriteRequest, { address, name }: AuditedSender): boolean {
     const writes = name === CONSOLE_CLIENT_NAME ? ALL_KEYS : this.#writes;
@@ -190,7 +195,10 @@ export class RequestAuditor {
     else this.#writeAuditRecord(request, { outcome, code });
   }
 
-  /** Records a write that the leader or the state machine has rejected. This node's rules tell which permission it lacks. */
+  /**
+   * Records a write that the leader or the state machine has rejected. This node's rules tell which
+   * permission it lacks.
+   */
   #recordDenial(request: WriteRequest, sender: AuditedSender, code: ErrorCode): void {
     if (this.#open.get(request)?.audit === 'rejected') {
       return this.#writeAuditRecord(request, { outcome: 'not-applied', code });
@@ -208,7 +216,8 @@ export class RequestAuditor {
   }
 
   /**
-   * Records all audited writes that are still pending. Called when the node's event loop has stopped permanently.
+   * Records all audited writes that are still pending. Called when the node's event loop has stopped
+   * permanently.
    */
   recordUnresponsive(): void {
     for (const request of this.#open.keys()) {
@@ -237,7 +246,9 @@ export class RequestAuditor {
     return action;
   }
 
-  /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
+  /**
+   * Returns the category and target of the operation's audit record, or null if the operation is not audited.
+   */
   #subjectOf(operation: Operation, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
     if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request, writes);
     if (
@@ -252,8 +263,9 @@ export class RequestAuditor {
   }
 
   /**
-   * Returns the audit category and the audited keys of a write: the written keys that `auditWrites` selects, and the
-   * revealed keys that `auditReads` selects. Returns null if there are none. Both branches of a transaction count.
+   * Returns the audit category and the audited keys of a write: the written keys that `auditWrites` selects,
+   * and the revealed keys that `auditReads` selects. Returns null if there are none. Both branches of a
+   * transaction count.
    */
   #writeSubjectOf(operation: Operation, writes: SelectedKeys | null): AuditSubject | null {
     const permissions = requiredPermissions(operation);
@@ -314,7 +326,10 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
   return spec?.permission === 'admin' || spec?.deletesUnnamedKeys === true;
 }
 
-/** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
+/**
+ * Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as
+ * `revision 7`.
+ */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
   if (operation.type === 'accessChange') return { changes: changeLinesOf(operation.changes) };
   if (operation.type === 'eventLogWrite') {
@@ -355,8 +370,8 @@ const MAX_KEYS_BYTES = 8 * 1_024;
 const MIN_KEY_BYTES = 32;
 
 /**
- * Formats the keys of one audit record within a size limit. Short keys are shown in full and long ones share the rest,
- * so that a few long keys do not displace the others.
+ * Formats the keys of one audit record within a size limit. Short keys are shown in full and long ones share
+ * the rest, so that a few long keys do not displace the others.
  */
 function formatRecordKeys(ranges: readonly TextRange[]): Pick<AuditRecord, 'keys' | 'keysOmitted'> {
   const shortestFirst = ranges.toSorted((one, other) => one.start.length - other.start.length);

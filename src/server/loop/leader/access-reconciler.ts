@@ -1,9 +1,10 @@
 /**
  * The leader's own changes of the access rules:
  *
- * - A leader with TLS records that the cluster uses it. A node that is later started without TLS then still needs a login.
- * - After every change it writes an empty one. Nodes store the commit index only with the next entry. Without that
- *   entry, a node that restarts without a majority would not know that a revocation was committed.
+ * - A leader with TLS records that the cluster uses it. A node that is later started without TLS then still
+ *   needs a login.
+ * - After every change it writes an empty one. Nodes store the commit index only with the next entry. Without
+ *   that entry, a node that restarts without a majority would not know that a revocation was committed.
  */
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { encodeChanges } from '../../../kv/access/change-codec.ts';
@@ -27,7 +28,10 @@ export class AccessReconciler {
     this.#handled = access;
   }
 
-  /** Called after entries were applied. `term` is null unless this node leads and has applied an entry of its term. */
+  /**
+   * Called after entries were applied. `term` is null unless this node leads and has applied an entry of its
+   * term.
+   */
   onApplied(access: AccessState, term: Term | null): void {
     if (term === null) return;
     const needsTls = this.#parts.hasTls && !access.rules.usesTls && term !== this.#tlsTerm;

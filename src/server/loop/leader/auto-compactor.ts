@@ -1,7 +1,7 @@
 /**
- * Limits the history, the past revisions that are kept for reads and watches. The leader proposes `compact` operations,
- * which raise the oldest readable revision. Each node then frees the older history in small pieces, so that no request
- * waits for it.
+ * Limits the history, the past revisions that are kept for reads and watches. The leader proposes `compact`
+ * operations, which raise the oldest readable revision. Each node then frees the older history in small
+ * pieces, so that no request waits for it.
  *
  *   `compact` was applied        ─►  free a piece every millisecond, until all compacted history is freed
  *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
@@ -22,32 +22,34 @@ import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../schedulin
  */
 export const FREED_EVENTS_PER_TURN = 1_000;
 /**
- * One more event is freed for this many bytes of log that were applied since the last turn. A node that replays a log
- * adds keys much faster than the cluster did, and must free the keys that they replace at least as fast.
+ * One more event is freed for this many bytes of log that were applied since the last turn. A node that
+ * replays a log adds keys much faster than the cluster did, and must free the keys that they replace at least
+ * as fast.
  */
 const APPLIED_BYTES_PER_EVENT = 8;
 /**
- * The interval between event-loop turns while compacted history is being freed. This frees a million events a second,
- * more than a cluster can create.
+ * The interval between event-loop turns while compacted history is being freed. This frees a million events a
+ * second, more than a cluster can create.
  */
 const FREE_INTERVAL_MS = 1;
 /** When to try again to free compacted history that a watch or a snapshot in progress still needs. */
 const PINNED_RETRY_MS = 50;
 /**
- * How often the leader checks whether to compact the history. Checking more often would gain little, because the state
- * machine records the time of revisions only at this interval (kv/history/revision-times.ts).
+ * How often the leader checks whether to compact the history. Checking more often would gain little, because
+ * the state machine records the time of revisions only at this interval (kv/history/revision-times.ts).
  */
 const COMPACTION_CHECK_INTERVAL_MS = 10_000;
 /**
- * How long history is kept while the cluster rejects writes for lack of space. The time is short, because deleted keys
- * take up space until their history is compacted.
+ * How long history is kept while the cluster rejects writes for lack of space. The time is short, because
+ * deleted keys take up space until their history is compacted.
  */
 const RETENTION_WHEN_FULL_MS = 30_000;
 /** The leader checks the size of history whenever it has grown by this share of its limit. */
 const CHECKED_GROWTH = 1 / 8;
 /**
- * History takes up to eight times its size on disk (measured): in three snapshots, the scratch file of values, and a
- * log that grows with the snapshots. So it is limited to this share of the disk space above the reserve.
+ * History takes up to eight times its size on disk (measured): in three snapshots, the scratch file of
+ * values, and a log that grows with the snapshots. So it is limited to this share of the disk space above the
+ * reserve.
  */
 const SHARE_OF_DISK = 1 / 8;
 /** A full disk or heap leaves this much history, so that a watch that is a moment behind does not fail. */
@@ -98,8 +100,9 @@ export class AutoCompactor {
   }
 
   /**
-   * Frees some compacted history, and proposes a `compact` if history exceeds its limit of bytes. Called after entries
-   * were applied, while none is partly applied. `appliedBytes` is the size of all entries that this loop has applied.
+   * Frees some compacted history, and proposes a `compact` if history exceeds its limit of bytes. Called
+   * after entries were applied, while none is partly applied. `appliedBytes` is the size of all entries that
+   * this loop has applied.
    */
   onApplied(now: Millis, appliedBytes: number): void {
     const { machine, view } = this.#parts;

@@ -5,8 +5,8 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import { peekClusterTime } from '../../../wire/log/envelope.ts';
 
 /**
- * Cluster time is a millisecond counter that the leader writes into log entries as a timestamp. A new leader continues
- * from the highest timestamp in its log, or from the old leader's last heartbeat if that is higher
+ * Cluster time is a millisecond counter that the leader writes into log entries as a timestamp. A new leader
+ * continues from the highest timestamp in its log, or from the old leader's last heartbeat if that is higher
  * (raft/state/cluster-time.ts). It advances the time by its own monotonic clock. The time of day is not used.
  *
  *   timestamps of the old leader           … 3,000  4,000
@@ -14,14 +14,15 @@ import { peekClusterTime } from '../../../wire/log/envelope.ts';
  *   a new leader is elected at now = 77             5,120   (the anchor)
  *   it appends an entry at now = 90                 5,133
  *
- * Cluster time must never run faster than real time, or a lease would expire early. So the timestamps of truncated
- * entries are ignored: a deposed leader may have written them after its successor had continued from an earlier
- * timestamp. Time in which the leader could not commit is not counted either (outage-tracker.ts).
+ * Cluster time must never run faster than real time, or a lease would expire early. So the timestamps of
+ * truncated entries are ignored: a deposed leader may have written them after its successor had continued
+ * from an earlier timestamp. Time in which the leader could not commit is not counted either
+ * (outage-tracker.ts).
  */
 export class ClusterClock {
   /**
-   * Describes the log as it was at startup: `stamp` is its highest entry timestamp (cluster time), and `through` is its
-   * last index. Becomes null once the log is applied up to `through`.
+   * Describes the log as it was at startup: `stamp` is its highest entry timestamp (cluster time), and
+   * `through` is its last index. Becomes null once the log is applied up to `through`.
    */
   #stored: { readonly stamp: Millis; readonly through: LogIndex } | null;
   /** The cluster time (`stamp`) of each entry that is not applied yet, in log order. */
@@ -40,14 +41,16 @@ export class ClusterClock {
    */
   #continuousAfter: Millis = 0;
 
-  /** `highestInLog` is the highest cluster time in the log at startup, and `through` is that log's last index. */
+  /**
+   * `highestInLog` is the highest cluster time in the log at startup, and `through` is that log's last index.
+   */
   constructor(highestInLog: Millis, through: LogIndex) {
     this.#stored = { stamp: highestInLog, through };
   }
 
   /**
-   * The highest cluster time in this node's log, including uncommitted entries. The value may be too high if the log
-   * loaded at startup has since been truncated.
+   * The highest cluster time in this node's log, including uncommitted entries. The value may be too high if
+   * the log loaded at startup has since been truncated.
    */
   get highestTimestamp(): Millis {
     return this.#tail.at(-1)?.stamp ?? Math.max(this.#stored?.stamp ?? 0, this.#applied);
@@ -62,7 +65,8 @@ export class ClusterClock {
   }
 
   /**
-   * Records that an entry with the cluster time `stamp` was appended at `index`, replacing any entries from there on.
+   * Records that an entry with the cluster time `stamp` was appended at `index`, replacing any entries from
+   * there on.
    */
   appended(index: LogIndex, stamp: Millis): void {
     this.truncated(index);
@@ -72,13 +76,16 @@ export class ClusterClock {
   /** Forgets the cluster times of the entries from index `from` on, which were truncated from the log. */
   truncated(from: LogIndex): void {
     while ((this.#tail.at(-1)?.index ?? 0) >= from) this.#tail.pop();
-    // If the truncation removes entries that were already in the log at startup, lower the last index of those entries.
+    // If the truncation removes entries that were already in the log at startup, lower the last index of
+    // those entries.
     if (this.#stored !== null && this.#stored.through >= from) {
       this.#stored = { stamp: this.#stored.stamp, through: from - 1 };
     }
   }
 
-  /** Records that the log is applied up to `index`, where the state machine's cluster time is `clusterTimeMs`. */
+  /**
+   * Records that the log is applied up to `index`, where the state machine's cluster time is `clusterTimeMs`.
+   */
   applied(index: LogIndex, clusterTimeMs: Millis): void {
     this.#applied = clusterTimeMs;
     if (this.#stored !== null && this.#stored.through <= index) this.#stored = null;
@@ -86,7 +93,10 @@ export class ClusterClock {
     this.#tail.splice(0, kept === -1 ? this.#tail.length : kept);
   }
 
-  /** Starts the clock. `inheritedMs` is the cluster time that this node or its voters last heard from the old leader. */
+  /**
+   * Starts the clock. `inheritedMs` is the cluster time that this node or its voters last heard from the old
+   * leader.
+   */
   leadershipBegan(now: Millis, inheritedMs: Millis): void {
     this.#last = Math.max(this.highestTimestamp, inheritedMs);
     this.#anchor = { stamp: this.#last, at: now };
@@ -104,8 +114,8 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the real time from the cluster time `stamp` until the last turn. Returns null if that is unknown, because
-   * the clock has paused or the leader has changed since.
+   * Returns the real time from the cluster time `stamp` until the last turn. Returns null if that is unknown,
+   * because the clock has paused or the leader has changed since.
    */
   realTimeSince(stamp: Millis): Millis | null {
     return stamp > this.#continuousAfter ? this.#last - stamp : null;

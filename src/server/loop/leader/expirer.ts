@@ -10,8 +10,9 @@
  *         ├► the process was paused: check again in 50 ms
  *         └► propose an entry ─► it is in the log ─► it is applied: check again immediately
  *
- * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
- * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.
+ * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An
+ * expiry takes effect only in the term in which it was proposed, so the leader forgets its pending expiries
+ * when it steps down.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
@@ -23,24 +24,26 @@ import type { ClusterClock } from './cluster-clock.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**
- * Limits the size of one log entry that expires leases: the number of leases plus the number of their keys. A single
- * lease always expires as a whole, however many keys it has. The limit is high because each entry costs a commit, which
- * is slow on a busy disk. For example, 20,000 leases with one key each need five entries. A client's write waits for at
- * most one such entry (writes/write-batches.ts).
+ * Limits the size of one log entry that expires leases: the number of leases plus the number of their keys. A
+ * single lease always expires as a whole, however many keys it has. The limit is high because each entry
+ * costs a commit, which is slow on a busy disk. For example, 20,000 leases with one key each need five
+ * entries. A client's write waits for at most one such entry (writes/write-batches.ts).
  */
 const MAX_LEASE_EXPIRY_ITEMS = 8_192;
 /** Limits the keys that one entry expires by their own deadlines, for the same reasons. */
 export const MAX_KEYS_PER_EXPIRY = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;
 /**
- * While there are leases or keys that expire, the leader writes the cluster time to the log at least this often.
- * Heartbeats carry the time in between, but nodes keep that only in memory. After a restart of all nodes,
- * cluster time continues from the last entry, so this interval limits how much the restart extends each TTL.
+ * While there are leases or keys that expire, the leader writes the cluster time to the log at least this
+ * often. Heartbeats carry the time in between, but nodes keep that only in memory. After a restart of all
+ * nodes, cluster time continues from the last entry, so this interval limits how much the restart extends
+ * each TTL.
  */
 export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 
 /**
- * Proposes an operation. The callback `onAppended` gets the index of its entry, or null if it was not added to the log.
+ * Proposes an operation. The callback `onAppended` gets the index of its entry, or null if it was not added
+ * to the log.
  */
 export type ProposeOperation = (operation: Operation, onAppended: (index: LogIndex | null) => void) => void;
 
@@ -71,9 +74,9 @@ export class Expirer {
    */
   #checkedTimeMs: Millis = 0;
   /**
-   * True if the last check for expired leases was skipped, because the process had been paused. Lease renewals may then
-   * be waiting unread in the sockets, and must be read first. The next check always runs, because some machines pause
-   * the process before every check.
+   * True if the last check for expired leases was skipped, because the process had been paused. Lease
+   * renewals may then be waiting unread in the sockets, and must be read first. The next check always runs,
+   * because some machines pause the process before every check.
    */
   #hasSkipped = false;
 
@@ -153,7 +156,9 @@ export class Expirer {
     return this.#hasAgingData ? this.#parts.machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
   }
 
-  /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */
+  /**
+   * Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due.
+   */
   #timeCheckpointIfDue(timeMs: Millis): Operation | null {
     return timeMs < this.#timeCheckpointDueMs ? null : { type: 'leaseRenew', ids: [] };
   }

@@ -3,23 +3,31 @@
  * clients) may be unable to renew its leases. Cluster time pauses during that period (outage-tracker.ts). A
  * fleet's renewals are delayed for two reasons:
  *
- * - All clients lose a node at once, and move their requests and watches. This takes CPU time in proportion to their
- *   number, and their renewals wait behind that work.
- * - Clients that have lost all their connections need a new one, and thousands of TLS handshakes take longer than a TTL.
- *   The leader cannot see the clients that still wait, but it sees those that arrive. Every client connects to every
- *   node, so the other nodes need not report theirs.
+ * - All clients lose a node at once, and move their requests and watches. This takes CPU time in proportion
+ *   to their number, and their renewals wait behind that work.
+ * - Clients that have lost all their connections need a new one, and thousands of TLS handshakes take longer
+ *   than a TTL. The leader cannot see the clients that still wait, but it sees those that arrive. Every
+ *   client connects to every node, so the other nodes need not report theirs.
  */
 import type { Millis } from '../../../base/clock.ts';
 
 /** Fewer clients than this recover well within a TTL, and get no grace period. */
 export const MIN_FLEET_SIZE = 32;
-/** The grace period after the loss of a node. With 2,000 clients on two cores, renewals were up to 7 s late. */
+/**
+ * The grace period after the loss of a node. With 2,000 clients on two cores, renewals were up to 7 s late.
+ */
 const FAILOVER_GRACE_PER_CLIENT_MS = 3;
 const MAX_FAILOVER_GRACE_MS = 10_000;
-/** Each reconnecting client extends the grace period by this much, so it continues while one client per second arrives. */
+/**
+ * Each reconnecting client extends the grace period by this much, so it continues while one client per second
+ * arrives.
+ */
 const GRACE_PER_RECONNECT_MS = 1_000;
 const MAX_GRACE_AFTER_RECONNECT_MS = 3_000;
-/** Only clients that arrive this soon after a restart count. Otherwise any client could stop cluster time at will. */
+/**
+ * Only clients that arrive this soon after a restart count. Otherwise any client could stop cluster time at
+ * will.
+ */
 export const RECONNECT_WINDOW_MS = 300_000;
 /**
  * A peer link that flaps restarts that window each time, and could keep cluster time paused. So all grace
@@ -40,7 +48,10 @@ export class FleetGrace {
   /** What remains of `MAX_BUDGET_MS` at `#until`. */
   #budgetMs = MAX_BUDGET_MS;
 
-  /** `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to protect. */
+  /**
+   * `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to
+   * protect.
+   */
   constructor(countClients: () => number, now: Millis) {
     this.#countClients = countClients;
     this.#until = now;
@@ -52,7 +63,9 @@ export class FleetGrace {
     return this.#until;
   }
 
-  /** Called in each turn in which this node still replays its log. It accepts no client until that is done. */
+  /**
+   * Called in each turn in which this node still replays its log. It accepts no client until that is done.
+   */
   onReplaying(now: Millis): void {
     this.#until = Math.max(this.#until, now);
   }
@@ -79,7 +92,10 @@ export class FleetGrace {
     this.#extendTo(this.#failoverGraceUntil, now);
   }
 
-  /** Called for each client that had lost all its connections. A follower counts them too, because it may be elected. */
+  /**
+   * Called for each client that had lost all its connections. A follower counts them too, because it may be
+   * elected.
+   */
   onClientReconnected(connectionCount: number, now: Millis): void {
     // Count a reconnect only if the number of connections reaches a new peak, as it does while a fleet
     // returns. Otherwise one client that keeps losing its connection could keep cluster time paused.

@@ -1,16 +1,18 @@
 /**
- * Pauses cluster time while clients cannot renew their leases, so that the leases do not expire. There are four cases:
+ * Pauses cluster time while clients cannot renew their leases, so that the leases do not expire. There are
+ * four cases:
  *
  * - The leader's process was paused (loop/pause-detector.ts).
- * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long if the
- *   network loses packets (raft/state/heartbeat-gaps.ts).
- * - Entries are waiting in the leader's log, and none has been applied for more than an election timeout. Nodes with
- *   hung disks still answer heartbeats, so only this case detects them. It includes the leader's own disk, because the
- *   leader applies an entry, and responds to its client, only once the entry is durable locally.
+ * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long
+ *   if the network loses packets (raft/state/heartbeat-gaps.ts).
+ * - Entries are waiting in the leader's log, and none has been applied for more than an election timeout.
+ *   Nodes with hung disks still answer heartbeats, so only this case detects them. It includes the leader's
+ *   own disk, because the leader applies an entry, and responds to its client, only once the entry is durable
+ *   locally.
  * - A fleet of clients is still recovering from a restart or a failover (fleet-grace.ts).
  *
- * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each applied batch
- * lets the time run for another election timeout, so the lease of a dead client still expires:
+ * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each
+ * applied batch lets the time run for another election timeout, so the lease of a dead client still expires:
  *
  *   time between batches    speed of cluster time    a lease of 10 s expires after
  *   up to 600 ms            1                        10 s
@@ -34,9 +36,14 @@ interface OutageTrackerParts {
 
 export class OutageTracker {
   readonly #parts: OutageTrackerParts;
-  /** Up to this time, all periods in which the leader could not commit have been subtracted from cluster time. */
+  /**
+   * Up to this time, all periods in which the leader could not commit have been subtracted from cluster time.
+   */
   #accountedUntil: Millis;
-  /** When the leader last heard from a quorum. Cached, and refreshed only once it is older than an election timeout. */
+  /**
+   * When the leader last heard from a quorum. Cached, and refreshed only once it is older than an election
+   * timeout.
+   */
   #quorumContactAt: Millis;
   /** When this node last applied an entry, or had none to wait for. */
   #progressAt: Millis;
@@ -57,8 +64,9 @@ export class OutageTracker {
   }
 
   /**
-   * Subtracts the time since the last turn that was in a grace period, or in which the leader had already waited an
-   * election timeout for a quorum or an entry. Called at the start of each turn, before any entry gets its timestamp.
+   * Subtracts the time since the last turn that was in a grace period, or in which the leader had already
+   * waited an election timeout for a quorum or an entry. Called at the start of each turn, before any entry
+   * gets its timestamp.
    */
   excludeStall(now: Millis): void {
     const { raft, machine, clock, grace, maxElectionTimeoutMs } = this.#parts;

@@ -1,7 +1,7 @@
 /**
- * The leader's regular check of its members. It promotes learners, gives the votes to the members that the placement
- * asks for (placement/choose-voters.ts), and transfers leadership to a more preferred zone. Without a placement it runs
- * only while there is a learner.
+ * The leader's regular check of its members. It promotes learners, gives the votes to the members that the
+ * placement asks for (placement/choose-voters.ts), and transfers leadership to a more preferred zone. Without
+ * a placement it runs only while there is a learner.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
@@ -16,8 +16,9 @@ import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue
 import type { TransferRequests } from './transfer-requests.ts';
 
 /**
- * The interval between checks. A member counts as caught up if it reports so (raft/state/apply-progress.ts), and has
- * every entry that was committed at the previous check. A member on a slow link cannot know the latter.
+ * The interval between checks. A member counts as caught up if it reports so (raft/state/apply-progress.ts),
+ * and has every entry that was committed at the previous check. A member on a slow link cannot know the
+ * latter.
  */
 const CHECK_INTERVAL_MS: Millis = 500;
 

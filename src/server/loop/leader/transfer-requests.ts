@@ -1,7 +1,8 @@
 /**
- * Chooses successors and transfers leadership, on request (`POST /v1/transfer`) or for a reason of this node. Writes wait until the next leader is known, so a transfer
- * begins only if the target can take over immediately. If it fails anyway, this node continues to lead after at most one
- * election timeout (raft/elections/leadership-transfer.ts).
+ * Chooses successors and transfers leadership, on request (`POST /v1/transfer`) or for a reason of this node.
+ * Writes wait until the next leader is known, so a transfer begins only if the target can take over
+ * immediately. If it fails anyway, this node continues to lead after at most one election timeout
+ * (raft/elections/leadership-transfer.ts).
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
@@ -16,8 +17,8 @@ import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 
 /**
- * A leadership transfer is rejected if the target lacks more committed entries than this. A healthy follower under full
- * load lacks a few dozen, and gets them within milliseconds.
+ * A leadership transfer is rejected if the target lacks more committed entries than this. A healthy follower
+ * under full load lacks a few dozen, and gets them within milliseconds.
  */
 const MAX_LAG_ENTRIES = 1_000;
 /**
@@ -51,8 +52,8 @@ export class TransferRequests {
   #target: MemberId | null = null;
   readonly #pending = new Map<RequestRef, PendingTransfer>();
   /**
-   * Requests for a leadership transfer that the Raft core has finished, but that are not completed yet. The target may
-   * still be running its election, so the response waits until the next leader is known.
+   * Requests for a leadership transfer that the Raft core has finished, but that are not completed yet. The
+   * target may still be running its election, so the response waits until the next leader is known.
    */
   readonly #undecided = new Set<PendingTransfer>();
   #nextRef = FIRST_REF;
@@ -89,7 +90,8 @@ export class TransferRequests {
   }
 
   /**
-   * Transfers leadership to another node if this node leads. Called when this node's state differs from the majority's.
+   * Transfers leadership to another node if this node leads. Called when this node's state differs from the
+   * majority's.
    */
   transferToAny(now: Millis): void {
     if (this.#view.isLeader) this.transferTo(this.successor(now), TRANSFER_TO_ANY_REF, now);
@@ -119,8 +121,9 @@ export class TransferRequests {
   }
 
   /**
-   * Returns the voters that can take over immediately, the best first. Those that have responded lately come first. If the
-   * placement has zones for the leader, stability and then the zone decide next. The longest log decides the rest.
+   * Returns the voters that can take over immediately, the best first. Those that have responded lately come
+   * first. If the placement has zones for the leader, stability and then the zone decide next. The longest
+   * log decides the rest.
    */
   #successors(now: Millis): readonly PeerStatus[] {
     const status = this.#raft.status();
@@ -142,14 +145,17 @@ export class TransferRequests {
       );
   }
 
-  /** Whether the peer has not responded for an election timeout, which is extended while packets are being lost. */
+  /**
+   * Whether the peer has not responded for an election timeout, which is extended while packets are being
+   * lost.
+   */
   isUnresponsive({ contactAt }: PeerStatus, now: Millis): boolean {
     return now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now);
   }
 
   /**
-   * Returns the target of a transfer: the voter named `to`, or the best successor if `to` is null. If that voter
-   * cannot take over, returns the reason as a string.
+   * Returns the target of a transfer: the voter named `to`, or the best successor if `to` is null. If that
+   * voter cannot take over, returns the reason as a string.
    */
   #targetOf(to: string | null, now: Millis): PeerStatus | string {
     const status = this.#raft.status();

@@ -1,16 +1,18 @@
 /**
- * Serves bounded-staleness reads, which accept a state up to a maximum age. Any node serves them if it can prove how
- * old its state is:
+ * Serves bounded-staleness reads, which accept a state up to a maximum age. Any node serves them if it can
+ * prove how old its state is:
  *
  *   ask the leader ──────► it returns: read index i ────► applied ≥ i ────► serve the read
  *   └─────────────────── age ───────────────────────────────────────────────┘
  *
- * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from the
- * request, not from the leader's response, which may have been delayed. This file calls that response a proof.
+ * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from
+ * the request, not from the leader's response, which may have been delayed. This file calls that response a
+ * proof.
  *
- * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
- * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
- * In a cluster that may have replicas, it also asks regularly, so that it can always report its staleness.
+ * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a
+ * bounded read arrives and the last request is older than half of that read's maximum age, or if a waiting
+ * read needs a newer proof. In a cluster that may have replicas, it also asks regularly, so that it can
+ * always report its staleness.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
@@ -36,8 +38,8 @@ interface WaitingRead {
   readonly request: ReadRequest;
   readonly boundMs: Millis;
   /**
-   * The time at which the waiting read is rejected as too stale: after it has waited for `boundMs`, or at the request's
-   * deadline, whichever comes first.
+   * The time at which the waiting read is rejected as too stale: after it has waited for `boundMs`, or at the
+   * request's deadline, whichever comes first.
    */
   readonly until: Millis;
 }
@@ -53,12 +55,14 @@ export class BoundedReads {
    * one.
    */
   #provenAt: Millis | null = null;
-  /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
+  /**
+   * Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest.
+   */
   #unappliedProofs: readonly FreshnessProof[] = [];
   #waiting: WaitingRead[] = [];
   /**
-   * True if the last call of `#rejectOverdueReads` postponed rejecting stale reads. This prevents two postponements in a
-   * row.
+   * True if the last call of `#rejectOverdueReads` postponed rejecting stale reads. This prevents two
+   * postponements in a row.
    */
   #hasPostponed = false;
   /** When the last read index request was sent; -Infinity if no response to that request can be expected. */
@@ -110,7 +114,8 @@ export class BoundedReads {
   }
 
   /**
-   * Records that a read index was requested from the leader. Call this for every such request, for any kind of read.
+   * Records that a read index was requested from the leader. Call this for every such request, for any kind
+   * of read.
    */
   onReadIndexRequested(now: Millis): void {
     this.#requestedAt = now;
@@ -124,7 +129,9 @@ export class BoundedReads {
     this.applied(applied, now);
   }
 
-  /** Records that a read index request was rejected or lost. If reads are waiting, a new request is then due. */
+  /**
+   * Records that a read index request was rejected or lost. If reads are waiting, a new request is then due.
+   */
   onReadIndexFailed(): void {
     this.#requestedAt = Number.NEGATIVE_INFINITY;
     this.#needsReadIndex = this.#isMeasuring || this.#waiting.length > 0;
@@ -143,8 +150,9 @@ export class BoundedReads {
   }
 
   /**
-   * Rejects the reads that cannot be served in time. If the process was paused since the last turn, the rejection is
-   * postponed to the next call, because the leader's response may be waiting unread in the socket.
+   * Rejects the reads that cannot be served in time. If the process was paused since the last turn, the
+   * rejection is postponed to the next call, because the leader's response may be waiting unread in the
+   * socket.
    */
   #rejectOverdueReads(now: Millis, pausedMs: Millis): void {
     const isDue = now >= this.#rejectAt;
@@ -168,8 +176,8 @@ export class BoundedReads {
   }
 
   /**
-   * Returns an upper bound for how stale this node's state is, or null if that is unknown. Adds 1 ms, because the clock
-   * is rounded down to whole milliseconds.
+   * Returns an upper bound for how stale this node's state is, or null if that is unknown. Adds 1 ms, because
+   * the clock is rounded down to whole milliseconds.
    */
   #stalenessMs(now: Millis): Millis | null {
     return this.#provenAt === null ? null : now - this.#provenAt + 1;

@@ -1,9 +1,11 @@
 /**
- * Runs reads that may take long: transactions, which compare any number of keys, and reads of earlier revisions. A long
- * read is spread over several event-loop turns. Only one runs at a time, and clients are served round-robin. No entries
- * are applied during a long read, so that it sees a single state. Linearizable reads that need those entries wait too.
+ * Runs reads that may take long: transactions, which compare any number of keys, and reads of earlier
+ * revisions. A long read is spread over several event-loop turns. Only one runs at a time, and clients are
+ * served round-robin. No entries are applied during a long read, so that it sees a single state. Linearizable
+ * reads that need those entries wait too.
  *
- * After a long read, the waiting entries get as much time as that read took, before the next long read may begin:
+ * After a long read, the waiting entries get as much time as that read took, before the next long read may
+ * begin:
  *
  *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
  *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
@@ -17,16 +19,18 @@ import type { ReadRequest } from '../requests/request-table.ts';
 import { ReadQueues } from './read-queues.ts';
 
 /**
- * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is
- * aborted, and restarts after they have been applied.
+ * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up,
+ * the read is aborted, and restarts after they have been applied.
  */
 const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
 /**
- * The longest time that a long read may keep entries from being applied. Comparing a million keys takes about two
- * seconds, and writes time out after five by default.
+ * The longest time that a long read may keep entries from being applied. Comparing a million keys takes about
+ * two seconds, and writes time out after five by default.
  */
 const MAX_APPLY_BLOCK_MS: Millis = 4_000;
-/** A read that finishes within this time is served immediately. Most read-only transactions are that short. */
+/**
+ * A read that finishes within this time is served immediately. Most read-only transactions are that short.
+ */
 const MAX_SHORT_READ_US: Micros = 128;
 
 /** The entries that wait to be applied. */
@@ -50,15 +54,18 @@ export class LongReads {
   #current: LongRead | null = null;
   #now: Millis = 0;
   #begunAt: Millis = 0;
-  /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
+  /**
+   * Since when the current read has kept committed entries from being applied; null if no entries wait for
+   * it.
+   */
   #blocksApplySince: Millis | null = null;
   /** Until this time, applying committed entries has priority over beginning the next long read. */
   #yieldsUntil: Millis = 0;
   #isResubmitting = false;
 
   /**
-   * To start a queued read, this object calls `resubmit`. That callback checks the read again, and passes it to
-   * `submit` if it may still run.
+   * To start a queued read, this object calls `resubmit`. That callback checks the read again, and passes it
+   * to `submit` if it may still run.
    */
   constructor(
     machine: Pick<StateMachine, 'workUs'>,
@@ -76,7 +83,10 @@ export class LongReads {
     });
   }
 
-  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
+  /**
+   * True while a long read is in progress. No entry may be applied then, so that the read sees a single
+   * state.
+   */
   get blocksApply(): boolean {
     return this.#current !== null;
   }
@@ -120,7 +130,10 @@ export class LongReads {
     if (this.#current === null && !isYielding) this.#lanes.longReads.runTasks();
   }
 
-  /** Continues the current read. A read that does not finish uses up the lane's budget, so that no other one begins. */
+  /**
+   * Continues the current read. A read that does not finish uses up the lane's budget, so that no other one
+   * begins.
+   */
   #continueCurrentRead(): void {
     const read = this.#current;
     if (read === null) return;
@@ -139,8 +152,8 @@ export class LongReads {
   }
 
   /**
-   * Runs a read for about `maxUs`, and serves it if it finishes. Returns the cost of both. `responseUs` is null if the
-   * read is unfinished or its client no longer waits.
+   * Runs a read for about `maxUs`, and serves it if it finishes. Returns the cost of both. `responseUs` is
+   * null if the read is unfinished or its client no longer waits.
    */
   #runSlice(
     { request, work, respond }: LongRead,

@@ -3,12 +3,13 @@
  *
  *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: served
  *
- * Every node serves linearizable reads. A follower asks the leader for a read index and responds from its own state. All
- * reads of one event-loop turn share one request, and a follower has one request open at a time. Reads that arrive
- * meanwhile wait for the next request, because a read index is valid only for reads that began before it was requested.
+ * Every node serves linearizable reads. A follower asks the leader for a read index and responds from its own
+ * state. All reads of one event-loop turn share one request, and a follower has one request open at a time.
+ * Reads that arrive meanwhile wait for the next request, because a read index is valid only for reads that
+ * began before it was requested.
  *
- * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are served
- * from the current state.
+ * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads
+ * are served from the current state.
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -43,7 +44,10 @@ interface PendingReadIndex {
   readonly requests: readonly ReadRequest[];
 }
 
-/** Bounded-staleness reads stop waiting for a read index if the leader is unresponsive for this many heartbeat intervals. */
+/**
+ * Bounded-staleness reads stop waiting for a read index if the leader is unresponsive for this many heartbeat
+ * intervals.
+ */
 const LEADER_TIMEOUT_HEARTBEATS = 2;
 
 interface ReadPathParts {
@@ -73,8 +77,8 @@ export class ReadPath {
   /** Reads that have their read index, and wait for this node to apply the log up to that index. */
   #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
   /**
-   * `#confirmed` lists the reads that wait for their read index to be applied. When it reaches this length, timed-out
-   * reads are removed from it. Otherwise it would keep growing on a node that is far behind.
+   * `#confirmed` lists the reads that wait for their read index to be applied. When it reaches this length,
+   * timed-out reads are removed from it. Otherwise it would keep growing on a node that is far behind.
    */
   #sweepAtLength = MIN_SWEEP_LENGTH;
   readonly #requesters = new SequenceMap<ReadIndexRequester>();
@@ -123,8 +127,8 @@ export class ReadPath {
   }
 
   /**
-   * Accepts a read. `now` must be a clock reading from after the request arrived, because a bounded-staleness read
-   * measures the age of the state at `now`.
+   * Accepts a read. `now` must be a clock reading from after the request arrived, because a bounded-staleness
+   * read measures the age of the state at `now`.
    */
   admit(request: ReadRequest, now: Millis): void {
     const { level } = request;
@@ -134,8 +138,8 @@ export class ReadPath {
   }
 
   /**
-   * Whether the client is the cause of the read's delay: it does not consume its responses, or it has asked for a
-   * revision that this node has not reached.
+   * Whether the client is the cause of the read's delay: it does not consume its responses, or it has asked
+   * for a revision that this node has not reached.
    */
   isDelayedByClient(request: ReadRequest): boolean {
     return this.throttle.isBlocked(request) || request.minRevision > this.#machine.revision;
@@ -196,7 +200,10 @@ export class ReadPath {
     }
   }
 
-  /** Handles the leader's response to this node's request for a read index. `index` is null if the leader rejected. */
+  /**
+   * Handles the leader's response to this node's request for a read index. `index` is null if the leader
+   * rejected.
+   */
   onReadIndexResponse(peer: MemberId, batch: number, index: LogIndex | null, now: Millis): void {
     const pending = this.#pending;
     if (pending === null || pending.peer !== peer || pending.batch !== batch) return;
@@ -241,8 +248,8 @@ export class ReadPath {
   }
 
   /**
-   * Requeues the reads of the open read index request. Called when the leader has changed or disconnected, because the
-   * request may never get a response.
+   * Requeues the reads of the open read index request. Called when the leader has changed or disconnected,
+   * because the request may never get a response.
    */
   requeuePendingReads(): void {
     if (this.#pending !== null) {
@@ -272,8 +279,8 @@ export class ReadPath {
   }
 
   /**
-   * Serves a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
-   * meanwhile have become older than the read allows.
+   * Serves a read that was queued. A bounded-staleness read goes through `admit` again, because this node's
+   * state may meanwhile have become older than the read allows.
    */
   #resubmitQueuedRead(request: ReadRequest, now: Millis): void {
     if (typeof request.level !== 'string') this.admit(request, now);

@@ -1,6 +1,7 @@
 /**
- * Decides when a read is served. A thousand reads of 1 MiB each would block the loop until a gigabyte was read and
- * sent. So responses are charged to the scheduler's lane `reads`, and the reads beyond its budget wait here.
+ * Decides when a read is served. A thousand reads of 1 MiB each would block the loop until a gigabyte was
+ * read and sent. So responses are charged to the scheduler's lane `reads`, and the reads beyond its budget
+ * wait here.
  *
  * - A client that consumes its responses gets a limited amount in each turn, round-robin with other clients.
  * - If a client does not consume its responses, its reads wait until it does, or until they time out.
@@ -9,7 +10,8 @@
  *
  * Reads that need no leader are served as they arrive, between two turns, and count toward the same limits.
  *
- * Only requests are queued, never responses. A response is computed from the state once the limits allow sending it.
+ * Only requests are queued, never responses. A response is computed from the state once the limits allow
+ * sending it.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
@@ -19,8 +21,8 @@ import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import { ReadQueues } from './read-queues.ts';
 
 /**
- * Responses that cost less than this (1 KiB) are not charged. This is safe because each client has a limited number of
- * open requests, so its small responses total at most 1 MiB.
+ * Responses that cost less than this (1 KiB) are not charged. This is safe because each client has a limited
+ * number of open requests, so its small responses total at most 1 MiB.
  */
 const MIN_CHARGED_US: Micros = 4;
 
@@ -59,8 +61,8 @@ export class ResponseThrottle {
   }
 
   /**
-   * Whether this client's reads must wait: its connection has backpressure, or unread responses to the same principal
-   * use too much memory.
+   * Whether this client's reads must wait: its connection has backpressure, or unread responses to the same
+   * principal use too much memory.
    */
   isBlocked({ connection, principal }: RequestOrigin): boolean {
     return this.#waiting.isPaused(connection) || !this.#memory.hasBudgetFor(principal);

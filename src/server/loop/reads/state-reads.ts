@@ -1,6 +1,6 @@
 /**
- * Serves reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
- * read is served immediately, and a long read is computed in steps (long-reads.ts).
+ * Serves reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts).
+ * A short read is served immediately, and a long read is computed in steps (long-reads.ts).
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
@@ -19,11 +19,13 @@ export type ReadableStateMachine = Pick<
   'revision' | 'appliedIndex' | 'isUnfinished' | 'workUs'
 >;
 
-/** Computes and sends the responses to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
+/**
+ * Computes and sends the responses to reads. `ageMs` is the maximum age of the state; -1 if it is unknown.
+ */
 export interface ReadResponses {
   /**
-   * Returns the result of the read. For a long read, returns an iterator that computes the result in steps; the result
-   * reflects the state at the first step.
+   * Returns the result of the read. For a long read, returns an iterator that computes the result in steps;
+   * the result reflects the state at the first step.
    */
   execute(request: ReadRequest, level: ReadLevel, ageMs: Millis): Resumable<AnyQueryResult>;
   /** Sends the result to the client, and returns the cost of sending it. */
@@ -44,7 +46,8 @@ export class StateReads {
   readonly #machine: ReadableStateMachine;
   readonly #responses: ReadResponses;
   /**
-   * Resubmits a read that had to wait. The state has aged meanwhile, so a read's staleness limit must be checked again.
+   * Resubmits a read that had to wait. The state has aged meanwhile, so a read's staleness limit must be
+   * checked again.
    */
   readonly #resubmitRead: (request: ReadRequest, now: Millis) => void;
   /** Reads of a revision that is not applied yet. */
@@ -73,8 +76,8 @@ export class StateReads {
   }
 
   /**
-   * Whether the read may be served now. A long read (one computed over several event-loop turns) that leaves its
-   * queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
+   * Whether the read may be served now. A long read (one computed over several event-loop turns) that leaves
+   * its queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
    */
   #mayRespond(request: ReadRequest): boolean {
     return this.long.isResubmitting ? !this.throttle.isBlocked(request) : this.throttle.mayRespond(request);

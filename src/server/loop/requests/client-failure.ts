@@ -6,13 +6,15 @@ import { messageOf } from '../../../wire/thrown.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 
 /**
- * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because queues drain
- * quickly. The delay for NO_SPACE is one second because the node checks its free disk space once a second.
+ * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because
+ * queues drain quickly. The delay for NO_SPACE is one second because the node checks its free disk space once
+ * a second.
  */
 const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_SPACE: 1_000 };
 
 /**
- * Describes why a request failed. `more` holds extra error details; `toFailedMessage` adds the leader and retry delay.
+ * Describes why a request failed. `more` holds extra error details; `toFailedMessage` adds the leader and
+ * retry delay.
  */
 export type RequestFailure = readonly [
   code: ErrorCode,
@@ -27,8 +29,8 @@ export function internalErrorFailure(error: unknown, outcome: Outcome = 'not-app
 }
 
 /**
- * Builds the `failed` message for a client, with the current leader and a retry delay if they are known. `id` is the
- * failed request, or 0 if the error concerns the whole connection.
+ * Builds the `failed` message for a client, with the current leader and a retry delay if they are known. `id`
+ * is the failed request, or 0 if the error concerns the whole connection.
  */
 export function toFailedMessage(
   { leader }: LeaderView,

@@ -1,6 +1,6 @@
 /**
- * Splits a list, in order, into groups of at most `maxBytes` bytes. A larger item gets a group of its own. An item for
- * which `isLast` returns true ends its group.
+ * Splits a list, in order, into groups of at most `maxBytes` bytes. A larger item gets a group of its own. An
+ * item for which `isLast` returns true ends its group.
  */
 export function groupByBytes<T>(
   items: readonly T[],

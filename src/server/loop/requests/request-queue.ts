@@ -1,7 +1,7 @@
 /**
- * A queue of requests. Requests that were cancelled or timed out while queued are removed by a scan, which runs
- * whenever the queue has doubled in length. So a client that keeps sending and cancelling requests cannot fill the
- * memory.
+ * A queue of requests. Requests that were cancelled or timed out while queued are removed by a scan, which
+ * runs whenever the queue has doubled in length. So a client that keeps sending and cancelling requests
+ * cannot fill the memory.
  */
 import type { ClientRequest } from './request-table.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Tracks all pending requests of this node's clients, with their deadlines and memory. Each request is
- * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled request, and
- * drop it when they next see it.
+ * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled
+ * request, and drop it when they next see it.
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -52,7 +52,8 @@ export interface WriteRequest extends ClientRequestBase {
   /** The operation as the client encoded it. It has already been validated. */
   readonly operation: Bytes;
   /**
-   * True if the write may still take effect: it may have reached a leader's log, and no response has ruled that out.
+   * True if the write may still take effect: it may have reached a leader's log, and no response has ruled
+   * that out.
    */
   mayApply: boolean;
   /** How long the client can wait for the leader to batch this renewal; 0 for other writes. */
@@ -123,8 +124,8 @@ export function toReadRequest(
 }
 
 /**
- * The minimum interval between two scans for expired requests, because a scan examines all open requests. So a request
- * may time out this much after its deadline.
+ * The minimum interval between two scans for expired requests, because a scan examines all open requests. So
+ * a request may time out this much after its deadline.
  */
 const EXPIRY_SCAN_INTERVAL_MS = 5;
 
@@ -196,9 +197,9 @@ export class RequestTable {
   }
 
   /**
-   * Returns how many open requests a connection may have as its fair share of the node's limit (the parameter `of`).
-   * The limit is divided among the active principals by weight. Each principal's part is then divided equally among
-   * that principal's active connections.
+   * Returns how many open requests a connection may have as its fair share of the node's limit (the parameter
+   * `of`). The limit is divided among the active principals by weight. Each principal's part is then divided
+   * equally among that principal's active connections.
    */
   fairShare({ connection, principal }: RequestOrigin, of: number): number {
     const busy = this.memory.accountOf(principal)?.holders ?? 0;
@@ -281,8 +282,8 @@ function requestMemoryBytes(request: ClientRequest): number {
 }
 
 /**
- * The estimated memory overhead of one key, condition or transaction step in a query, excluding its key and value
- * bytes.
+ * The estimated memory overhead of one key, condition or transaction step in a query, excluding its key and
+ * value bytes.
  */
 const ITEM_BYTES = 128;
 

@@ -1,4 +1,6 @@
-/** Turns the changes of one revision into watch events. They are built once, whatever the number of watches. */
+/**
+ * Turns the changes of one revision into watch events. They are built once, whatever the number of watches.
+ */
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
@@ -61,8 +63,8 @@ export interface RevisionChanges {
 }
 
 /**
- * Converts the changes of a revision lazily, in parts of about `batchBytes`. A part ends with the event that reaches
- * that size, so it may be larger.
+ * Converts the changes of a revision lazily, in parts of about `batchBytes`. A part ends with the event that
+ * reaches that size, so it may be larger.
  */
 function* toEventBatches(
   { changes, hasMore }: RevisionChanges,
@@ -90,9 +92,10 @@ function* toEventBatches(
 }
 
 /**
- * Caches encoded events, so that watches that get the same changes share one encoding. The cache key is the change's
- * position in history, or for several changes the identity of their array. Changes that need more than one message are
- * not cached. The cache has a size limit, because thousands of watched ranges may each select different changes.
+ * Caches encoded events, so that watches that get the same changes share one encoding. The cache key is the
+ * change's position in history, or for several changes the identity of their array. Changes that need more
+ * than one message are not cached. The cache has a size limit, because thousands of watched ranges may each
+ * select different changes.
  */
 export class EventBatchCache {
   readonly #nowMs: number;

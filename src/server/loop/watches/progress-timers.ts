@@ -1,12 +1,12 @@
 /**
- * Decides when an idle watch gets a progress message. Watches are grouped by due time, and each watch is examined only
- * when its time comes, not at every event. So even a hundred thousand idle watches cost little.
+ * Decides when an idle watch gets a progress message. Watches are grouped by due time, and each watch is
+ * examined only when its time comes, not at every event. So even a hundred thousand idle watches cost little.
  *
  *   due at (ms)   1,000   1,100   …   5,900
  *   watches       a, b    c           d
  *
- * Suppose that watch b has a progress interval of 5,000 ms and was sent a change at 700. At 1,000 it gets no progress
- * message, and is rescheduled to 5,700.
+ * Suppose that watch b has a progress interval of 5,000 ms and was sent a change at 700. At 1,000 it gets no
+ * progress message, and is rescheduled to 5,700.
  */
 import type { Millis } from '../../../base/clock.ts';
 import { IdMap } from '../../../base/id-map.ts';
@@ -16,8 +16,8 @@ import type { ServerWatch } from './watch-types.ts';
 /** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;
 /**
- * The most watches that one event-loop turn checks for a due progress message. After a pause of the process a hundred
- * thousand may be due together, and checking them all would block the loop for 0.3 s.
+ * The most watches that one event-loop turn checks for a due progress message. After a pause of the process a
+ * hundred thousand may be due together, and checking them all would block the loop for 0.3 s.
  */
 const MAX_CHECKS_PER_TURN = 1_000;
 
@@ -32,7 +32,10 @@ export class ProgressTimers {
     this.#timer = timer;
   }
 
-  /** Schedules the watch's next progress message for `progressMs` after its last message, unless one is scheduled. */
+  /**
+   * Schedules the watch's next progress message for `progressMs` after its last message, unless one is
+   * scheduled.
+   */
   schedule(watch: ServerWatch): void {
     if (watch.progressMs === 0 || this.#dueAt.has(watch)) return;
     const at = Math.ceil((watch.lastSentAt + watch.progressMs) / STEP_MS) * STEP_MS;
@@ -54,8 +57,8 @@ export class ProgressTimers {
   }
 
   /**
-   * Removes and returns the watches that are due for a progress message, a limited number in each call. Watches that
-   * have got a message meanwhile are rescheduled.
+   * Removes and returns the watches that are due for a progress message, a limited number in each call.
+   * Watches that have got a message meanwhile are rescheduled.
    */
   takeDue(now: Millis): readonly ServerWatch[] {
     if (now < this.#nextAt) return [];

@@ -1,8 +1,8 @@
 /**
- * Finds the ranges that contain a key, among thousands, for every write. Ranges of a single short key are in a map. All
- * others are in an interval tree (Cormen et al., Introduction to Algorithms, section 14.3): an AVL tree ordered by
- * start, in which each node stores the greatest end in its subtree. So a key is compared with the ranges that contain
- * it and about 2 log2(n) others, however they overlap.
+ * Finds the ranges that contain a key, among thousands, for every write. Ranges of a single short key are in
+ * a map. All others are in an interval tree (Cormen et al., Introduction to Algorithms, section 14.3): an AVL
+ * tree ordered by start, in which each node stores the greatest end in its subtree. So a key is compared with
+ * the ranges that contain it and about 2 log2(n) others, however they overlap.
  *
  *   range            greatest end   a search for the key g
  *   [c, f)           z              no match; search the subtrees
@@ -58,8 +58,9 @@ export class RangeIndex<T> {
   }
 
   /**
-   * Returns the items whose range contains the key `text`, in range order, leaving out single-key ranges. For paging,
-   * the search begins after the range `last`, and stops after the range that brings the result to `max` items.
+   * Returns the items whose range contains the key `text`, in range order, leaving out single-key ranges. For
+   * paging, the search begins after the range `last`, and stops after the range that brings the result to
+   * `max` items.
    */
   find(text: string, last: TextRange | null = null, max = Number.POSITIVE_INFINITY): readonly T[] {
     const found: T[] = [];
@@ -148,7 +149,9 @@ function removeFirst<T>(tree: IntervalNode<T>): {
   return { first, rest: rebalance(tree) };
 }
 
-/** Restores the AVL balance at this node. Its subtrees must be balanced, and differ in height by at most 2. */
+/**
+ * Restores the AVL balance at this node. Its subtrees must be balanced, and differ in height by at most 2.
+ */
 function rebalance<T>(tree: IntervalNode<T>): IntervalNode<T> {
   const { left, right } = tree;
   const balance = heightOf(left) - heightOf(right);

@@ -10,8 +10,8 @@ import type { NodeLimits } from '../../config/settings.ts';
 export type OpenWatchRequest = Extract<ClientMessage, { type: 'watch' }>;
 
 /**
- * Returns why a new watch is rejected, or null. `others` is the number of watches that the connection already has.
- * `leaderless` is the error message if the cluster is known to have no leader.
+ * Returns why a new watch is rejected, or null. `others` is the number of watches that the connection already
+ * has. `leaderless` is the error message if the cluster is known to have no leader.
  */
 export function checkNewWatch(
   { range, from }: OpenWatchRequest,
@@ -32,8 +32,8 @@ export function checkNewWatch(
 }
 
 /**
- * Returns why an import rules out a watch that began at the revision `from`, or null. An import sends no events, so a
- * watch must end even if this node has applied the whole import in one turn.
+ * Returns why an import rules out a watch that began at the revision `from`, or null. An import sends no
+ * events, so a watch must end even if this node has applied the whole import in one turn.
  */
 export function checkImport(
   from: number,

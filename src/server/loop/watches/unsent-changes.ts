@@ -1,10 +1,10 @@
 /**
- * Tracks which new key changes must still be sent to the up-to-date watches: the watches that have finished reading
- * older history and now wait for new changes. These watches share one position in history, so the node checks only once
- * for each change whether its key is watched.
+ * Tracks which new key changes must still be sent to the up-to-date watches: the watches that have finished
+ * reading older history and now wait for new changes. These watches share one position in history, so the
+ * node checks only once for each change whether its key is watched.
  *
- * A change is normally examined and sent in the event-loop turn that applies it. A revision with many changes takes
- * several turns, and later revisions wait until it has been sent:
+ * A change is normally examined and sent in the event-loop turn that applies it. A revision with many changes
+ * takes several turns, and later revisions wait until it has been sent:
  *
  *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */
@@ -36,9 +36,10 @@ export class UnsentChanges {
   }
 
   /**
-   * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`firstUnsent` advances)
-   * only when the caller resumes the generator after them, which may be several event-loop turns later. Within a large
-   * revision, also yields the cost of each examined piece, so that the caller can pause.
+   * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`firstUnsent`
+   * advances) only when the caller resumes the generator after them, which may be several event-loop turns
+   * later. Within a large revision, also yields the cost of each examined piece, so that the caller can
+   * pause.
    */
   *take(isWatched: (text: string) => boolean): Generator<RevisionChanges | Micros> {
     while (this.#next < this.#changes.end) {

@@ -12,8 +12,8 @@ import { RangeIndex } from './range-index.ts';
 import type { ServerWatch, WatchGroup } from './watch-types.ts';
 
 /**
- * The set of watch groups. A group is a key range with watch options. Watches with equal ranges and options share a
- * group.
+ * The set of watch groups. A group is a key range with watch options. Watches with equal ranges and options
+ * share a group.
  */
 export class WatchGroups {
   readonly #byName = new Map<string, WatchGroup>();
@@ -23,7 +23,10 @@ export class WatchGroups {
    */
   readonly #index = new RangeIndex<WatchGroup>();
 
-  /** Returns the group for this range and these options, creating it if needed, and counts one more watch on it. */
+  /**
+   * Returns the group for this range and these options, creating it if needed, and counts one more watch on
+   * it.
+   */
   join(keys: KeyRange, filter: WatchFilter, previous: boolean): WatchGroup {
     const range = toLatin1Range(keys);
     const name = groupKey(range, filter, previous);
@@ -44,7 +47,9 @@ export class WatchGroups {
     group.synced.add(watch);
   }
 
-  /** Stops sending new changes to the watch as they are applied. Does nothing if it was not receiving them. */
+  /**
+   * Stops sending new changes to the watch as they are applied. Does nothing if it was not receiving them.
+   */
   markUnsynced(watch: ServerWatch): void {
     const { group } = watch;
     if (group.synced.delete(watch) && group.synced.size === 0) this.#index.remove(group.range, group);
@@ -63,8 +68,8 @@ export class WatchGroups {
   }
 
   /**
-   * Yields each group that has up-to-date watches, with the changes of one revision that match it. Groups that match
-   * the same changes share one array. A group that is added during the iteration may be missed.
+   * Yields each group that has up-to-date watches, with the changes of one revision that match it. Groups
+   * that match the same changes share one array. A group that is added during the iteration may be missed.
    */
   *matchChanges(changes: readonly KeyChange[]): Generator<readonly [WatchGroup, readonly KeyChange[]]> {
     const pick = new ChangesInRange(changes);
@@ -92,7 +97,10 @@ export class WatchGroups {
   }
 }
 
-/** Selects the changes of one revision that fall into a group's range. A revision changes each key at most once. */
+/**
+ * Selects the changes of one revision that fall into a group's range. A revision changes each key at most
+ * once.
+ */
 class ChangesInRange {
   /** The changes, sorted by key. */
   readonly sorted: readonly KeyChange[];
@@ -103,8 +111,8 @@ class ChangesInRange {
   }
 
   /**
-   * Returns the changes that match the group, in commit order. `first` is the index in `sorted` of the first change in
-   * the group's range.
+   * Returns the changes that match the group, in commit order. `first` is the index in `sorted` of the first
+   * change in the group's range.
    */
   matching(first: number, group: WatchGroup): readonly KeyChange[] {
     const end = this.#endIndexOf(group.range, first);
@@ -132,9 +140,9 @@ class ChangesInRange {
 }
 
 /**
- * Returns the map key that watches with the same range and options share. The range is not escaped, because escaping
- * could make the key longer than 16,383 characters. V8 hashes such strings by their length alone, so their hashes
- * collide and lookups become linear searches.
+ * Returns the map key that watches with the same range and options share. The range is not escaped, because
+ * escaping could make the key longer than 16,383 characters. V8 hashes such strings by their length alone, so
+ * their hashes collide and lookups become linear searches.
  */
 export function groupKey({ start, end }: TextRange, filter: WatchFilter, previous: boolean): string {
   const name = `${filter} ${previous} ${start.length} ${start}${end ?? ''}`;
@@ -145,7 +153,10 @@ function passesFilter({ filter }: WatchGroup, { isDeletion }: KeyChange): boolea
   return filter === 'all' || (filter === 'deletes') === isDeletion;
 }
 
-/** The next changes from history for a watch that is catching up, and the position at which it continues reading. */
+/**
+ * The next changes from history for a watch that is catching up, and the position at which it continues
+ * reading.
+ */
 interface HistoryChunk {
   readonly revisions: Iterable<RevisionChanges>;
   readonly next: ChangePosition;

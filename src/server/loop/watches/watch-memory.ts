@@ -1,6 +1,6 @@
 /**
- * Limits the memory for the watches of all clients. A limit on the number of watches would not be enough, because the
- * keys of a watched range may be long.
+ * Limits the memory for the watches of all clients. A limit on the number of watches would not be enough,
+ * because the keys of a watched range may be long.
  */
 import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
@@ -13,13 +13,13 @@ import type { RequestOrigin } from '../requests/request-table.ts';
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;
 /**
- * How many copies of a watch's range are in memory: one in the range index, and one in the map key that groups equal
- * watches (`groupKey`).
+ * How many copies of a watch's range are in memory: one in the range index, and one in the map key that
+ * groups equal watches (`groupKey`).
  */
 const RANGE_COPIES = 2;
 /**
- * The average size allowed for the start key plus the end key of a watch. Only the total per connection is checked: it
- * may be this many bytes times `maxWatchesPerConnection`.
+ * The average size allowed for the start key plus the end key of a watch. Only the total per connection is
+ * checked: it may be this many bytes times `maxWatchesPerConnection`.
  */
 const RANGE_BYTES_ON_AVERAGE = 1024;
 /** One principal may hold three times the watch memory that is free, so three quarters if it is alone. */

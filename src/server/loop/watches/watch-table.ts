@@ -39,7 +39,10 @@ export class WatchTable {
     yield* this.#watches.get(connection)?.values() ?? [];
   }
 
-  /** Yields the watches of WebSocket clients. A connection of an adapter takes one step, however many watches it has. */
+  /**
+   * Yields the watches of WebSocket clients. A connection of an adapter takes one step, however many watches
+   * it has.
+   */
   *ofWebSockets(): Generator<ServerWatch> {
     for (const watches of this.#watches.values()) {
       for (const watch of watches.values()) {

@@ -19,7 +19,8 @@ export interface WatchGroup {
 }
 
 /**
- * The state of one watch. The node stores only the watch's position in history, and never buffers changes for it.
+ * The state of one watch. The node stores only the watch's position in history, and never buffers changes for
+ * it.
  *
  *   `at` is a position   the watch is behind: it reads history in chunks, as fast as the client's flow control allows
  *   `at` is null         the watch is up to date (synced): it gets new changes as they are applied
@@ -37,15 +38,15 @@ export interface ServerWatch {
   /** An idle watch gets a progress message after this long; 0 disables these messages. */
   readonly progressMs: Millis;
   /**
-   * Flow control: the bytes that may still be sent before the client grants more. Negative if the last message exceeded
-   * this allowance.
+   * Flow control: the bytes that may still be sent before the client grants more. Negative if the last
+   * message exceeded this allowance.
    */
   credit: number;
   at: ChangePosition | null;
   /**
-   * The history position of a change that was read for this watch but is held back; null if there is none. Each message
-   * must say whether it is the last of its revision. So when reading stops in the middle of a revision, the last change
-   * is held back until the node knows whether more follow.
+   * The history position of a change that was read for this watch but is held back; null if there is none.
+   * Each message must say whether it is the last of its revision. So when reading stops in the middle of a
+   * revision, the last change is held back until the node knows whether more follow.
    */
   heldBack: ChangePosition | null;
   /** True if the client has requested a progress message and has not got it yet. */

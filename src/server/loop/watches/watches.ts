@@ -5,9 +5,9 @@
  *                becomes up to date when it reaches the end of history
  *   up to date   gets each change once it is applied; falls behind if flow control or a byte limit blocks it
  *
- * Every watch gets revisions in order, each exactly once and complete before the next. Progress messages never go
- * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
- * watch. A watch fails when its position is compacted out of history.
+ * Every watch gets revisions in order, each exactly once and complete before the next. Progress messages
+ * never go beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and
+ * delays no other watch. A watch fails when its position is compacted out of history.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
@@ -40,8 +40,8 @@ interface WatchRecipients {
   readonly changes: readonly KeyChange[];
   readonly previous: boolean;
   /**
-   * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
-   * revision was read. The watches then read that revision from history instead of receiving `changes`.
+   * True if `changes` has every change that its revision made to the watched keys. False if only part of a
+   * large revision was read. The watches then read that revision from history instead of receiving `changes`.
    */
   readonly isWhole: boolean;
   readonly watches: ServerWatch[];
@@ -63,7 +63,10 @@ interface WatchesParts {
   readonly limits: NodeLimits;
   /** Returns the cluster time that this node has last heard. @default that of the last entry */
   readonly clusterTimeMs?: () => Millis;
-  /** Returns why the principal of a connection may not watch these keys, or null if it may. @default () => null */
+  /**
+   * Returns why the principal of a connection may not watch these keys, or null if it may.
+   * @default () => null
+   */
   readonly authorizeWatch?: (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
 }
 
@@ -81,8 +84,8 @@ export class Watches {
   #history: EventBatchCache | null = null;
   readonly #slow = new Set<ConnectionId>();
   /**
-   * Closed connections whose watches are not all removed yet. They are also marked as having backpressure (`#slow`), so
-   * that no events are sent to them.
+   * Closed connections whose watches are not all removed yet. They are also marked as having backpressure
+   * (`#slow`), so that no events are sent to them.
    */
   readonly #closed = new Set<ConnectionId>();
   readonly #unsent: UnsentChanges;
@@ -94,7 +97,10 @@ export class Watches {
   /** The bytes that this turn has sent, in total and to each connection. See `MAX_BYTES_PER_TURN`. */
   #sentBytes = 0;
   #sentBytesTo = new Map<ConnectionId, number>();
-  /** The watches whose access permissions are still to be rechecked after a change of the rules; null if there are none. */
+  /**
+   * The watches whose access permissions are still to be rechecked after a change of the rules; null if there
+   * are none.
+   */
   #unchecked: Iterator<ServerWatch> | null = null;
   #checkedImport: StateMachine['lastImport'] = null;
   readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
@@ -136,8 +142,8 @@ export class Watches {
   }
 
   /**
-   * Opens a watch, or sends the client a rejection. `leaderless` is the error message if the cluster is known to have
-   * no leader; see `failSomeWatches`. Called between event-loop turns.
+   * Opens a watch, or sends the client a rejection. `leaderless` is the error message if the cluster is known
+   * to have no leader; see `failSomeWatches`. Called between event-loop turns.
    */
   open(sender: RequestOrigin, message: OpenWatchRequest, leaderless: string | null, now: Millis): void {
     const { connection, principal, isLocal = false } = sender;
@@ -186,7 +192,10 @@ export class Watches {
     this.#scheduleDelivery(watch);
   }
 
-  /** Subscribes an up-to-date watch to new changes. Queues a watch that is behind, unless flow control blocks it. */
+  /**
+   * Subscribes an up-to-date watch to new changes. Queues a watch that is behind, unless flow control blocks
+   * it.
+   */
   #scheduleDelivery(watch: ServerWatch): void {
     if (watch.at === null) {
       this.#groups.markSynced(watch);
@@ -225,7 +234,9 @@ export class Watches {
     if (!this.#removeClosedWatches()) this.#deps.scheduler.background.add(this.#maintenance);
   }
 
-  /** Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up. */
+  /**
+   * Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up.
+   */
   #tryChargeMaintenance(): boolean {
     const { background } = this.#deps.scheduler;
     if (background.remainingUs('node') === 0) return false;
@@ -258,8 +269,8 @@ export class Watches {
   }
 
   /**
-   * Fails watches of the SDK, which then looks for a node with a leader. Those of etcd's clients stay, because many of
-   * these clients never create a watch again. Returns false if some remain for a later turn.
+   * Fails watches of the SDK, which then looks for a node with a leader. Those of etcd's clients stay,
+   * because many of these clients never create a watch again. Returns false if some remain for a later turn.
    */
   failSomeWatches(code: ErrorCode, message: string): boolean {
     for (const watch of this.#table.ofWebSockets()) {
@@ -269,7 +280,10 @@ export class Watches {
     return true;
   }
 
-  /** Schedules a new check of every watch against the access rules and the last import. No event is sent until all are checked. */
+  /**
+   * Schedules a new check of every watch against the access rules and the last import. No event is sent until
+   * all are checked.
+   */
   recheckPermissions(): void {
     this.#unchecked = this.#table.all();
     this.#deps.scheduler.background.add(this.#maintenance);
@@ -323,8 +337,8 @@ export class Watches {
   }
 
   /**
-   * Sends new changes to up-to-date watches for about `sliceUs`, and resumes where the last call stopped. Once all are
-   * sent, it sends the progress messages that are due.
+   * Sends new changes to up-to-date watches for about `sliceUs`, and resumes where the last call stopped.
+   * Once all are sent, it sends the progress messages that are due.
    */
   #notifySynced(sliceUs: Micros): 'done' | 'more' | 'nextTurn' {
     if (!this.#recheckPermissions()) return 'nextTurn';
@@ -343,8 +357,8 @@ export class Watches {
   }
 
   /**
-   * Sends new changes to up-to-date watches. Yields the cost after each group of watches, so that the caller can
-   * pause. Watches may be added or removed during a pause.
+   * Sends new changes to up-to-date watches. Yields the cost after each group of watches, so that the caller
+   * can pause. Watches may be added or removed during a pause.
    */
   *#sendNewChanges(): Generator<Micros, void> {
     const isWatched = (text: string): boolean => this.#groups.isWatched(text);
@@ -358,7 +372,8 @@ export class Watches {
     const cache = new EventBatchCache(this.#clusterTimeMs);
     let recipients: WatchRecipients | null = null;
     for (const [group, matching] of this.#groups.matchChanges(changes)) {
-      // A revision changes each key at most once, so even a partly read revision is complete for a single-key watch.
+      // A revision changes each key at most once, so even a partly read revision is complete for a single-key
+      // watch.
       const isWhole = !hasMore || isSingleKey(group.range);
       for (const watch of group.synced) {
         if (recipients === null || !canShareRecipients(recipients, matching, group.previous, isWhole)) {
@@ -372,8 +387,8 @@ export class Watches {
   }
 
   /**
-   * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from history later.
-   * Returns the cost.
+   * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from
+   * history later. Returns the cost.
    */
   #sendToRecipients(
     { changes, previous, isWhole, watches }: WatchRecipients,
@@ -402,7 +417,8 @@ export class Watches {
         const isReached = this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
         const receivers: ServerWatch[] = [];
         for (const watch of all) {
-          // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
+          // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this
+          // loop.
           if (watch.at !== null || watch.from > batch.revision) continue;
           if (isReached && this.#canReceive(watch) && this.#hasMemoryFor(watch)) receivers.push(watch);
           else this.#markUnsynced(watch, batch.position);
@@ -468,9 +484,9 @@ export class Watches {
   }
 
   /**
-   * Whether a watch that has caught up from history must wait before it receives live changes. It must wait while the
-   * node is still sending earlier live changes to other watches. It has read those changes already, and would get them
-   * twice.
+   * Whether a watch that has caught up from history must wait before it receives live changes. It must wait
+   * while the node is still sending earlier live changes to other watches. It has read those changes already,
+   * and would get them twice.
    */
   #mustWaitForUnsent({ at, heldBack }: ServerWatch): boolean {
     return this.#unsent.hasAny && heldBack === null && at === this.#machine.changes.end;
@@ -495,8 +511,8 @@ export class Watches {
   }
 
   /**
-   * Sends changes to the watch until a limit is reached. Returns the bytes sent, and as `next` the position of the
-   * first unsent change, or null if all were sent.
+   * Sends changes to the watch until a limit is reached. Returns the bytes sent, and as `next` the position
+   * of the first unsent change, or null if all were sent.
    */
   #sendChunk(
     watch: ServerWatch,
@@ -515,13 +531,14 @@ export class Watches {
   }
 
   /**
-   * Sends progress messages to watches whose clients have requested one, and to watches that have been idle for their
-   * `progressMs`. A watch that is behind gets none until it has caught up.
+   * Sends progress messages to watches whose clients have requested one, and to watches that have been idle
+   * for their `progressMs`. A watch that is behind gets none until it has caught up.
    */
   #sendDueProgress(now: Millis): void {
     for (const watch of this.#progressRequests) {
-      // Dequeue the request for a progress message even if the watch is behind or blocked by flow control, and so gets
-      // no message now. `#scheduleDelivery` queues the request again once the message can be sent.
+      // Dequeue the request for a progress message even if the watch is behind or blocked by flow control,
+      // and so gets no message now. `#scheduleDelivery` queues the request again once the message can be
+      // sent.
       this.#progressRequests.delete(watch);
       if (watch.at === null && this.#canReceive(watch)) this.#sendProgress(watch, now);
     }

@@ -1,12 +1,14 @@
 /**
- * Tracks the writes of this node's clients after the leader has reported their position in the log: an entry (index,
- * term) and an ordinal within it. From then on, the log alone decides each write's outcome:
+ * Tracks the writes of this node's clients after the leader has reported their position in the log: an entry
+ * (index, term) and an ordinal within it. From then on, the log alone decides each write's outcome:
  *
  * - The index is applied with that term: the client gets the response.
  * - The index is applied with another term: the write is lost, and may be proposed again.
- * - An earlier index is applied with a later term: the write is lost too, because terms never decrease along a log.
- * - A later leader has only reported a position for another write: nothing is decided. That leader may fail before it
- *   commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and figure 8).
+ * - An earlier index is applied with a later term: the write is lost too, because terms never decrease along
+ *   a log.
+ * - A later leader has only reported a position for another write: nothing is decided. That leader may fail
+ *   before it commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and
+ *   figure 8).
  */
 
 import { SequenceMap } from '../../../base/sequence-map.ts';
@@ -28,26 +30,28 @@ interface EntryWaiters {
 export interface AppendedWritesCallbacks {
   respond(request: WriteRequest, term: Term, response: OperationResponse): void;
   /**
-   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called, possibly
-   * with an empty list, when the first entry of a term is applied. All writes from earlier terms are then decided, so
-   * newer writes that waited for them may proceed.
+   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called,
+   * possibly with an empty list, when the first entry of a term is applied. All writes from earlier terms are
+   * then decided, so newer writes that waited for them may proceed.
    */
   lost(requests: readonly WriteRequest[]): void;
   /**
-   * Called if the leader reports a write's log position only after this node has begun to apply that entry. The write's
-   * response was not kept, so the client cannot be given its result.
+   * Called if the leader reports a write's log position only after this node has begun to apply that entry.
+   * The write's response was not kept, so the client cannot be given its result.
    */
   missed(request: WriteRequest): void;
-  /** Called when the leader `by` reported these writes as part of an entry, but the applied entry lacks them. */
+  /**
+   * Called when the leader `by` reported these writes as part of an entry, but the applied entry lacks them.
+   */
   missingFromEntry(requests: readonly WriteRequest[], by: MemberId): void;
 }
 
 export class AppendedWrites {
   readonly #callbacks: AppendedWritesCallbacks;
   /**
-   * The writes that wait to be applied, by log index. At each index, they are grouped by term and by the leader that
-   * assigned their position. The group that this node assigned as leader comes first. So it gets the responses even if
-   * a faulty peer claims to have assigned the same index and term.
+   * The writes that wait to be applied, by log index. At each index, they are grouped by term and by the
+   * leader that assigned their position. The group that this node assigned as leader comes first. So it gets
+   * the responses even if a faulty peer claims to have assigned the same index and term.
    */
   readonly #byIndex = new SequenceMap<EntryWaiters[]>();
   /** A lower bound for the terms of all waiting writes. */
@@ -58,8 +62,8 @@ export class AppendedWrites {
   #current: LogPosition = { index: 0, term: 0 };
   #waiters: WritesByOrdinal | null = null;
   /**
-   * How many more writes may be added before the next sweep for timed-out writes. Without the sweep, timed-out writes
-   * would pile up on a node that is far behind and applies nothing for a long time.
+   * How many more writes may be added before the next sweep for timed-out writes. Without the sweep,
+   * timed-out writes would pile up on a node that is far behind and applies nothing for a long time.
    */
   #addsUntilSweep = MIN_SWEEP_LENGTH;
 
@@ -67,7 +71,9 @@ export class AppendedWrites {
     this.#callbacks = callbacks;
   }
 
-  /** Whether a write from a term before `term` may still be undecided, and so may have to be proposed again. */
+  /**
+   * Whether a write from a term before `term` may still be undecided, and so may have to be proposed again.
+   */
   hasOlderThan(term: Term): boolean {
     return this.#byIndex.size > 0 && this.#oldestTerm < term;
   }
@@ -102,20 +108,26 @@ export class AppendedWrites {
     this.#addsUntilSweep = Math.max(MIN_SWEEP_LENGTH, open);
   }
 
-  /** Called right before an entry is applied. Selects the writes that wait for it; no more can be added after this. */
+  /**
+   * Called right before an entry is applied. Selects the writes that wait for it; no more can be added after
+   * this.
+   */
   beginEntry({ index, term }: LogPosition): void {
     this.#current = { index, term };
     this.#waiters = this.#byIndex.get(index)?.find((group) => group.term === term)?.waiters ?? null;
   }
 
-  /** Whether a client of this node waits for the response to request number `ordinal` of the entry being applied. */
+  /**
+   * Whether a client of this node waits for the response to request number `ordinal` of the entry being
+   * applied.
+   */
   isAwaited(ordinal: number): boolean {
     return this.#waiters?.get(ordinal)?.settled === false;
   }
 
   /**
-   * Delivers the response to request number `ordinal` of the entry being applied. Responses are delivered one by one,
-   * because together they may hold many large values in memory.
+   * Delivers the response to request number `ordinal` of the entry being applied. Responses are delivered one
+   * by one, because together they may hold many large values in memory.
    */
   respond(ordinal: number, response: OperationResponse): void {
     const request = this.#waiters?.get(ordinal);

@@ -25,9 +25,10 @@ const REPLAY_MS_PER_ENTRY = 0.025;
 const REPLAY_MS_PER_WRITE = 0.007;
 const REPLAY_MS_PER_READ_BYTE = 0.000_004;
 /**
- * Each event-loop turn applies at least this fraction of the waiting entries, even beyond its work budget. This bounds
- * the backlog of a slow follower. The follower acknowledges once per turn, so it receives at most one replication
- * window of entries per turn. With a backlog of eight windows, it also applies one window per turn.
+ * Each event-loop turn applies at least this fraction of the waiting entries, even beyond its work budget.
+ * This bounds the backlog of a slow follower. The follower acknowledges once per turn, so it receives at most
+ * one replication window of entries per turn. With a backlog of eight windows, it also applies one window per
+ * turn.
  */
 const MIN_BACKLOG_FRACTION = 1 / 8;
 /**
@@ -36,8 +37,8 @@ const MIN_BACKLOG_FRACTION = 1 / 8;
  */
 const MAX_BACKLOG_US: Micros = 40_000;
 /**
- * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each node
- * hashes its state after the first entry of each interval (integrity/state-comparison.ts).
+ * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each
+ * node hashes its state after the first entry of each interval (integrity/state-comparison.ts).
  */
 const DIGEST_INTERVAL_MS = 1_000;
 
@@ -58,9 +59,9 @@ interface ApplierParts {
 }
 
 /**
- * Applies committed entries to the state machine, and delivers the responses to the clients of this node. The work in
- * one event-loop turn is limited, so that heartbeats and votes are handled in between. A long entry, such as the
- * deletion of a million keys, is spread over several turns while the entries after it wait.
+ * Applies committed entries to the state machine, and delivers the responses to the clients of this node. The
+ * work in one event-loop turn is limited, so that heartbeats and votes are handled in between. A long entry,
+ * such as the deletion of a million keys, is spread over several turns while the entries after it wait.
  */
 export class Applier {
   readonly #machine: StateMachine;
@@ -80,8 +81,8 @@ export class Applier {
   /** The second of cluster time in which the state was last hashed (`DIGEST_INTERVAL_MS`). */
   #lastDigestSecond: number;
   /**
-   * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state machine,
-   * because a corrupted state machine may have a wrong clock.
+   * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state
+   * machine, because a corrupted state machine may have a wrong clock.
    */
   #entrySecond = 0;
 
@@ -119,7 +120,9 @@ export class Applier {
     return this.#waiting.reduce((sum, entry) => sum + (entry.kind === 'command' ? entry.data.length : 0), 0);
   }
 
-  /** Queues committed entries without applying them. Used while a long read needs the state to stay unchanged. */
+  /**
+   * Queues committed entries without applying them. Used while a long read needs the state to stay unchanged.
+   */
   enqueue(entries: readonly Entry[]): void {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }

@@ -1,10 +1,12 @@
 /**
- * Tracks long writes, which affect many keys: deletions of ranges or of a lease's keys, and transactions that compare
- * or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all later entries wait for
- * it. So until it is applied, the leader appends no puts, increments, transactions or other long writes. They wait in a
- * queue that serves clients round-robin (`FairQueue`), so one client's long writes cannot starve the other clients.
+ * Tracks long writes, which affect many keys: deletions of ranges or of a lease's keys, and transactions that
+ * compare or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all
+ * later entries wait for it. So until it is applied, the leader appends no puts, increments, transactions or
+ * other long writes. They wait in a queue that serves clients round-robin (`FairQueue`), so one client's long
+ * writes cannot starve the other clients.
  *
- * Many shorter writes add up to the same delay, so the leader also limits the estimated work of all unapplied entries.
+ * Many shorter writes add up to the same delay, so the leader also limits the estimated work of all unapplied
+ * entries.
  */
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -25,16 +27,18 @@ import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { Proposal, ProposalOrigin } from './proposal.ts';
 
 /**
- * The leader's queue of writes shares capacity between clients by bytes (`FairQueue`). Each key that a write affects
- * adds this many bytes to the write's cost there.
+ * The leader's queue of writes shares capacity between clients by bytes (`FairQueue`). Each key that a write
+ * affects adds this many bytes to the write's cost there.
  */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most affected keys that count toward a write's cost in the leader's queue (`FairQueue`). A higher limit is
- * unnecessary: at this cost, other clients are already served many times before the write.
+ * The most affected keys that count toward a write's cost in the leader's queue (`FairQueue`). A higher limit
+ * is unnecessary: at this cost, other clients are already served many times before the write.
  */
 const MAX_COUNTED_KEYS = 4_096;
-/** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
+/**
+ * A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond.
+ */
 const MAX_SHORT_WRITE_KEYS = 64;
 /** Expensive writes lose their priority while the estimated work ahead of them exceeds this many keys. */
 const MAX_PRIORITY_KEYS = 1_024;
@@ -59,7 +63,10 @@ export function estimateRequestKeyCount(
   return Math.min(replayKeys + keys, MAX_COUNTED_KEYS);
 }
 
-/** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
+/**
+ * Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes
+ * transactions.
+ */
 export function mayAffectManyKeys(operation: Bytes): boolean {
   if (peekOperationType(operation) !== 'txn') {
     return (
@@ -124,8 +131,8 @@ export class LongWrites {
   }
 
   /**
-   * Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write. Entries of
-   * an earlier term are ignored, because they may have been overwritten.
+   * Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write.
+   * Entries of an earlier term are ignored, because they may have been overwritten.
    */
   budgetBytes(roomBytes: number): number {
     const { appliedIndex, isUnfinished } = this.#machine;

@@ -1,4 +1,7 @@
-/** The types for a write that the leader is about to append to the log, and for the origin that awaits its result. */
+/**
+ * The types for a write that the leader is about to append to the log, and for the origin that awaits its
+ * result.
+ */
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
@@ -15,21 +18,29 @@ export interface Proposal {
   readonly hasPriority: boolean;
 }
 
-/** The source of a proposal: a client of this node, a peer that forwarded a client's write, or the leader itself. */
+/**
+ * The source of a proposal: a client of this node, a peer that forwarded a client's write, or the leader
+ * itself.
+ */
 export type ProposalOrigin =
   | { readonly type: 'client'; readonly request: WriteRequest }
   | { readonly type: 'peer'; readonly batch: InboundBatch; readonly slot: number }
   /**
-   * An operation that the leader creates itself. It is dropped when leadership ends, because the next leader creates
-   * such operations anew. The callback `onAppended` gets the log index, or null if the operation was not appended.
+   * An operation that the leader creates itself. It is dropped when leadership ends, because the next leader
+   * creates such operations anew. The callback `onAppended` gets the log index, or null if the operation was
+   * not appended.
    */
   | { readonly type: 'own'; readonly onAppended: (index: LogIndex | null) => void };
 
-/** A batch of writes that another node has forwarded. The batch is acknowledged in one message, once all have results. */
+/**
+ * A batch of writes that another node has forwarded. The batch is acknowledged in one message, once all have
+ * results.
+ */
 export interface InboundBatch {
   readonly peer: MemberId;
   /**
-   * Identifies the peer connection on which the batch arrived. If the peer has reconnected, the response is dropped.
+   * Identifies the peer connection on which the batch arrived. If the peer has reconnected, the response is
+   * dropped.
    */
   readonly link: number | null;
   readonly batch: number;

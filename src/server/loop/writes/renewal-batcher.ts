@@ -28,11 +28,13 @@ import type { Proposal } from './proposal.ts';
 /** The delay of an urgent renewal. It is not 0, so that many urgent renewals still share one entry. */
 const URGENT_INTERVAL_MS = 50;
 /**
- * Shortens that interval for a TTL under 400 ms. A holder counts its TTL from when it sent the previous renewal, so two
- * waits and two commits must fit into the TTL.
+ * Shortens that interval for a TTL under 400 ms. A holder counts its TTL from when it sent the previous
+ * renewal, so two waits and two commits must fit into the TTL.
  */
 const MAX_FRACTION_OF_TTL = 1 / 8;
-/** A batch of this size is urgent, because responding to more clients in one turn would delay other requests. */
+/**
+ * A batch of this size is urgent, because responding to more clients in one turn would delay other requests.
+ */
 const FULL_BATCH_SIZE = 512;
 /** A larger request renews many leases. It is not decoded, and counts as urgent. */
 const MAX_INSPECTED_BYTES = 128;
@@ -99,8 +101,8 @@ export class RenewalBatcher {
   }
 
   /**
-   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that renewals that
-   * arrived in time count.
+   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that
+   * renewals that arrived in time count.
    */
   release(): void {
     const batch = this.#batch;

@@ -1,6 +1,6 @@
 /**
- * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
- * defines the options of `WritePath`.
+ * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader.
+ * Also defines the options of `WritePath`.
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -22,15 +22,16 @@ import type { InboundBatch, Proposal } from './proposal.ts';
 
 /**
  * Returns the principal under which the request is queued for fair scheduling. Renewals of leases and
- * sessions, and operations that a node creates itself, get null. So they never wait behind a principal's other writes.
+ * sessions, and operations that a node creates itself, get null. So they never wait behind a principal's
+ * other writes.
  */
 export function queuePrincipalOf({ principal, operation }: EncodedRequest): Principal | null {
   return principal === 'node' || isRenewal(operation) ? null : principal;
 }
 
 /**
- * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the leader's
- * own operations. Writes from the same sender must stay in order.
+ * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the
+ * leader's own operations. Writes from the same sender must stay in order.
  */
 export function senderOf({ origin }: Proposal): ConnectionId | MemberId | null {
   switch (origin.type) {
@@ -44,9 +45,9 @@ export function senderOf({ origin }: Proposal): ConnectionId | MemberId | null {
 }
 
 /**
- * Whether two proposals belong to the same forwarded batch, and so must enter the log together. The leader reports the
- * log positions of a whole batch in one message. If the batch were split, the follower could apply some of its writes
- * before it learns their positions.
+ * Whether two proposals belong to the same forwarded batch, and so must enter the log together. The leader
+ * reports the log positions of a whole batch in one message. If the batch were split, the follower could
+ * apply some of its writes before it learns their positions.
  */
 export function areInSameBatch({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
   return one.type === 'peer' && other.type === 'peer' && one.batch === other.batch;
@@ -69,7 +70,10 @@ export function createInboundBatch(
   return { peer, link, batch, results, missing: requests.length };
 }
 
-/** Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else null. */
+/**
+ * Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else
+ * null.
+ */
 export function recordResult(
   inbound: InboundBatch,
   slot: number,
@@ -110,8 +114,8 @@ export function notLeaderResult(): ForwardResult {
 }
 
 /**
- * Divides proposals into log entries with at least one request each. `maxBytes` limits an entry's size plus a charge
- * for the keys that it affects. A request that may take long to apply is always the last in its entry.
+ * Divides proposals into log entries with at least one request each. `maxBytes` limits an entry's size plus a
+ * charge for the keys that it affects. A request that may take long to apply is always the last in its entry.
  */
 export function groupIntoEntries(
   proposals: readonly Proposal[],
@@ -127,8 +131,9 @@ export function groupIntoEntries(
 }
 
 /**
- * Moves lease and session expiries behind the other proposals. An expiry may take long to apply, and delays all writes
- * after it. With this order, a write that has already waited for one expiry is applied before the next.
+ * Moves lease and session expiries behind the other proposals. An expiry may take long to apply, and delays
+ * all writes after it. With this order, a write that has already waited for one expiry is applied before the
+ * next.
  */
 function moveExpiriesLast(proposals: readonly Proposal[]): readonly Proposal[] {
   if (!proposals.some(isExpiryProposal)) return proposals;
@@ -167,10 +172,10 @@ export function toInternalRequest(operation: Operation): EncodedRequest {
 const MAX_BATCH_KEYS = 1_024;
 
 /**
- * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and each
- * principal's other writes get separate batches, because the leader may append them at different times. The leader
- * reports log positions only once a whole batch is appended. So with a mixed batch, this node could apply a write
- * before it knows that one of its own clients waits for the response.
+ * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and
+ * each principal's other writes get separate batches, because the leader may append them at different times.
+ * The leader reports log positions only once a whole batch is appended. So with a mixed batch, this node
+ * could apply a write before it knows that one of its own clients waits for the response.
  */
 export function groupIntoForwardBatches(
   requests: readonly WriteRequest[],
@@ -196,7 +201,8 @@ function groupByPrincipal(requests: readonly WriteRequest[]): Iterable<readonly 
 }
 
 /**
- * Returns an upper bound for the size of a forwarded write: its operation, its principal, and 40 bytes for the rest.
+ * Returns an upper bound for the size of a forwarded write: its operation, its principal, and 40 bytes for
+ * the rest.
  */
 export function forwardedBytes({ principal, operation }: WriteRequest): number {
   return principal.length + operation.length + 40;

@@ -1,6 +1,7 @@
 /**
- * Forwards writes of this node's clients to the leader, in batches. The leader responds to a batch when all of its writes
- * are in the log. The bytes of pending batches are limited, because heartbeats and votes use the same connection.
+ * Forwards writes of this node's clients to the leader, in batches. The leader responds to a batch when all
+ * of its writes are in the log. The bytes of pending batches are limited, because heartbeats and votes use
+ * the same connection.
  */
 
 import { SequenceMap } from '../../../base/sequence-map.ts';
@@ -18,8 +19,9 @@ import {
 } from './write-batches.ts';
 
 /**
- * The most bytes of forwarded writes that may await a response from one leader. A peer connection drops append messages
- * when its send buffer grows too large (transport/peers/link-tuning.ts). This limit is a quarter of that size.
+ * The most bytes of forwarded writes that may await a response from one leader. A peer connection drops
+ * append messages when its send buffer grows too large (transport/peers/link-tuning.ts). This limit is a
+ * quarter of that size.
  */
 const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
 
@@ -45,15 +47,15 @@ export class WriteForwarder {
   });
   readonly #batches = new SequenceMap<ForwardedBatch>();
   /**
-   * The bytes of pending batches, for each peer. They are counted separately so that a former leader that never
-   * responds does not block forwarding to the new one.
+   * The bytes of pending batches, for each peer. They are counted separately so that a former leader that
+   * never responds does not block forwarding to the new one.
    */
   readonly #inFlightBytes = new Map<MemberId, number>();
   #nextBatch: number;
 
   /**
-   * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has used
-   * before, because responses to earlier batches may still arrive (`LeaderView.firstBatch`).
+   * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has
+   * used before, because responses to earlier batches may still arrive (`LeaderView.firstBatch`).
    */
   constructor(deps: Pick<LoopDeps, 'peers' | 'explain'>, options: WriteForwarderOptions, firstBatch: number) {
     this.#nextBatch = firstBatch;
@@ -75,7 +77,10 @@ export class WriteForwarder {
     this.#waiting.push(request);
   }
 
-  /** Removes and returns the writes that are not forwarded yet. Call this when there is no leader to forward to. */
+  /**
+   * Removes and returns the writes that are not forwarded yet. Call this when there is no leader to forward
+   * to.
+   */
   takeWaiting(): readonly WriteRequest[] {
     return this.#waiting.takeAll();
   }
@@ -102,7 +107,9 @@ export class WriteForwarder {
     this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
   }
 
-  /** Marks a batch as acknowledged and returns its writes, or null if no such batch is open with this peer. */
+  /**
+   * Marks a batch as acknowledged and returns its writes, or null if no such batch is open with this peer.
+   */
   completeBatch(peer: MemberId, batch: number): readonly WriteRequest[] | null {
     const sent = this.#batches.get(batch);
     return sent === undefined || sent.peer !== peer ? null : this.#close(batch, sent);

@@ -9,9 +9,9 @@
  * the commit: the Raft core releases only committed entries to applier.ts, which passes each response to the
  * write that waits at that position (appended-writes.ts).
  *
- * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
- * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
- * the outcome `unknown` (Raft dissertation, section 6.3).
+ * If an entry of another term took the write's position, the write is known to be lost, and routing it again
+ * is safe. If the leader disconnects before it reports a position, the write may or may not be in the log,
+ * and the client gets the outcome `unknown` (Raft dissertation, section 6.3).
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -116,7 +116,8 @@ export class WritePath {
   }
 
   /**
-   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not acknowledged.
+   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not
+   * acknowledged.
    */
   get pendingCount(): number {
     return (
@@ -154,16 +155,17 @@ export class WritePath {
   }
 
   /**
-   * Whether new writes must wait to preserve the order of writes. A pending write from an earlier term may turn out to
-   * be lost, and must then be proposed again before newer writes. The wait ends when an entry of the current term is
-   * applied.
+   * Whether new writes must wait to preserve the order of writes. A pending write from an earlier term may
+   * turn out to be lost, and must then be proposed again before newer writes. The wait ends when an entry of
+   * the current term is applied.
    */
   get #hasOlderTermWrites(): boolean {
     return this.appended.hasOlderThan(this.#view.term);
   }
 
   /**
-   * Proposes an operation that the leader creates itself. No client waits for the operation, and it is never retried.
+   * Proposes an operation that the leader creates itself. No client waits for the operation, and it is never
+   * retried.
    */
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
@@ -189,15 +191,17 @@ export class WritePath {
     this.routeWaiting();
   }
 
-  /** Routes all held writes again. Called when the leader or the connection to it has changed, and on retry. */
+  /**
+   * Routes all held writes again. Called when the leader or the connection to it has changed, and on retry.
+   */
   routeWaiting(): void {
     this.#retryTimer.at = NEVER;
     for (const request of this.#waiting.takeAll()) this.route(request);
   }
 
   /**
-   * Accepts a batch of writes that a peer has forwarded. The caller has validated them, and has replaced each invalid
-   * write with its rejection (a `ForwardResult`).
+   * Accepts a batch of writes that a peer has forwarded. The caller has validated them, and has replaced each
+   * invalid write with its rejection (a `ForwardResult`).
    */
   acceptForwarded(
     peer: MemberId,
@@ -226,8 +230,8 @@ export class WritePath {
   }
 
   /**
-   * Passes the queued writes to the Raft core if this node leads, or else forwards them to the leader. The writes of
-   * many clients share one log entry or one message.
+   * Passes the queued writes to the Raft core if this node leads, or else forwards them to the leader. The
+   * writes of many clients share one log entry or one message.
    */
   flush(now: Millis): void {
     if (this.#proposals.length > 0) this.#flushProposals(now);
@@ -319,7 +323,8 @@ export class WritePath {
   }
 
   /**
-   * Routes lost writes again, ahead of newer writes that are waiting. A write is lost if its entry can never commit.
+   * Routes lost writes again, ahead of newer writes that are waiting. A write is lost if its entry can never
+   * commit.
    */
   #retryLost(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
@@ -352,8 +357,8 @@ export class WritePath {
   }
 
   /**
-   * Fails the pending writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
-   * has closed or the peer's runtime has stopped.
+   * Fails the pending writes that were forwarded to `peer`, with the outcome `unknown`. Called when the
+   * connection has closed or the peer's runtime has stopped.
    */
   peerDown(peer: MemberId): void {
     const message = `lost the connection to leader ${nodeNameOf(peer)} before it responded`;
@@ -386,9 +391,9 @@ export class WritePath {
   }
 
   /**
-   * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A write of this
-   * node's own client is retried, ahead of that client's later writes. A forwarded write is rejected, so that the
-   * forwarding node retries it.
+   * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A
+   * write of this node's own client is retried, ahead of that client's later writes. A forwarded write is
+   * rejected, so that the forwarding node retries it.
    */
   #rerouteOrReject(proposal: Proposal, now: Millis): void {
     if (proposal.origin.type === 'client') {

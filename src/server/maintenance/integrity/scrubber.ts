@@ -1,15 +1,15 @@
 /**
- * Regularly reads the log and the snapshots from the disk, slowly enough not to disturb clients. Otherwise a corrupt
- * block would be found only when it is needed.
+ * Regularly reads the log and the snapshots from the disk, slowly enough not to disturb clients. Otherwise a
+ * corrupt block would be found only when it is needed.
  *
  *   a chunk of a snapshot is corrupt   the snapshot is removed and a new one made
  *   a block of the log is corrupt      a new snapshot replaces the log up to there (Snapshots.replaceLog)
  *
  * A read error, as from a bad sector, is handled like a checksum failure.
  *
- * A snapshot cannot replace a corrupt entry that is not applied yet. The next pass, which starts early after any
- * corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
- * and rejoins the cluster with an empty data directory (runtime-lifecycle.ts).
+ * A snapshot cannot replace a corrupt entry that is not applied yet. The next pass, which starts early after
+ * any corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the
+ * log incomplete and rejoins the cluster with an empty data directory (runtime-lifecycle.ts).
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';
@@ -20,7 +20,9 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
 
 export const SCRUB_SCHEDULE: ScrubSchedule = {
-  /** How fast the scrubber (a background check for corrupt data) reads. Even a slow disk is 25 times as fast. */
+  /**
+   * How fast the scrubber (a background check for corrupt data) reads. Even a slow disk is 25 times as fast.
+   */
   bytesPerSecond: 4 * 1024 * 1024,
   initialDelayMs: 60_000,
   intervalMs: 3_600_000,
@@ -32,8 +34,8 @@ const MIN_PAUSE_MS = 10;
 /** The node counts as busy if the scrubber's timer is delayed by more than this. */
 const LATE_MS = 20;
 /**
- * The extra pause before the scrubber's next read when the node is busy. After the pause, the scrubber reads even if
- * the node is still busy. Otherwise the data of an always busy node would never be checked.
+ * The extra pause before the scrubber's next read when the node is busy. After the pause, the scrubber reads
+ * even if the node is still busy. Otherwise the data of an always busy node would never be checked.
  */
 const BUSY_PAUSE_MS = 1_000;
 
@@ -43,7 +45,9 @@ export interface ScrubberOptions {
   readonly store: Pick<SnapshotStore, 'manifests' | 'isManifestIntact' | 'read' | 'markCorrupt'>;
   readonly schedule: ScrubSchedule;
   readonly isBusy: () => boolean;
-  /** Called when the log is corrupt at the index `corruptAt`, to have a snapshot replace that part of the log. */
+  /**
+   * Called when the log is corrupt at the index `corruptAt`, to have a snapshot replace that part of the log.
+   */
   readonly replaceLog: (corruptAt: LogIndex) => void;
   readonly warn: (message: string) => void;
   readonly failed: (error: unknown) => void;

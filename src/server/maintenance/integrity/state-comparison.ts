@@ -1,7 +1,8 @@
 /**
- * Compares the state machines of the nodes. Equal logs produce equal states, so a difference means that faulty memory,
- * a faulty disk or a bug has corrupted a state. All nodes exchange digests (hashes) of their states at the same log
- * entries: the first entry in each second of cluster time. Each node decides only whether its own state is wrong:
+ * Compares the state machines of the nodes. Equal logs produce equal states, so a difference means that
+ * faulty memory, a faulty disk or a bug has corrupted a state. All nodes exchange digests (hashes) of their
+ * states at the same log entries: the first entry in each second of cluster time. Each node decides only
+ * whether its own state is wrong:
  *
  *   index@term   digests
  *   812@7        n1 51ab…   n2 51ab…   n3 90c1…     n3 sees that a majority of all voters has a different state
@@ -15,13 +16,13 @@ import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /**
- * The number of recent state digests that are kept for each voter. A node computes about one digest a second, so the
- * state of a node that lags by more than this many seconds is not compared.
+ * The number of recent state digests that are kept for each voter. A node computes about one digest a second,
+ * so the state of a node that lags by more than this many seconds is not compared.
  */
 const MAX_DIGESTS = 32;
 /**
- * This node stops waiting for its peers' state digests of a log entry once it has computed this many newer digests
- * itself. A node computes about one digest a second.
+ * This node stops waiting for its peers' state digests of a log entry once it has computed this many newer
+ * digests itself. A node computes about one digest a second.
  */
 const MAX_DIGEST_LAG = 5;
 
@@ -31,7 +32,10 @@ export interface ComparisonOptions {
   readonly self: MemberId;
   readonly voters: () => readonly MemberId[];
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** Called when a majority of all voters, listed in `majority`, agree on a state that differs from this node's. */
+  /**
+   * Called when a majority of all voters, listed in `majority`, agree on a state that differs from this
+   * node's.
+   */
   readonly onDiverged: (at: LogIndex, majority: readonly MemberId[]) => void;
   readonly warn: (message: string) => void;
 }
@@ -56,15 +60,16 @@ export class StateComparison {
   }
 
   /**
-   * Describes a mismatch between the nodes' states in which no state has a majority; null if there is no such mismatch.
+   * Describes a mismatch between the nodes' states in which no state has a majority; null if there is no such
+   * mismatch.
    */
   get undecided(): string | null {
     return this.#undecided?.message ?? null;
   }
 
   /**
-   * True if this node's state may be wrong: the voters' states differed at some entry, and no majority has confirmed
-   * this node's state at that entry or since.
+   * True if this node's state may be wrong: the voters' states differed at some entry, and no majority has
+   * confirmed this node's state at that entry or since.
    */
   get isUnconfirmed(): boolean {
     const own = this.#reports.get(this.#options.self) ?? [];
@@ -82,7 +87,9 @@ export class StateComparison {
     this.#wrong.delete(peer);
   }
 
-  /** Forgets this node's own state digests. Called when the node has loaded a new state, as from a snapshot. */
+  /**
+   * Forgets this node's own state digests. Called when the node has loaded a new state, as from a snapshot.
+   */
   resetOwnDigests(): void {
     this.#reports.delete(this.#options.self);
   }
@@ -119,8 +126,8 @@ export class StateComparison {
   }
 
   /**
-   * Compares the voters' state digests at `index` and reports the result. `isLate` means that the wait for missing
-   * digests is over, so a mismatch is reported even if no state has a majority.
+   * Compares the voters' state digests at `index` and reports the result. `isLate` means that the wait for
+   * missing digests is over, so a mismatch is reported even if no state has a majority.
    */
   #compare(index: LogIndex, isLate: boolean): void {
     const { self, onDiverged } = this.#options;
@@ -143,8 +150,9 @@ export class StateComparison {
   }
 
   /**
-   * Groups the voters and this node by their state digest at `index`. Nodes whose entries there have different terms are
-   * put into different groups even if their digests are equal, because their logs have diverged.
+   * Groups the voters and this node by their state digest at `index`. Nodes whose entries there have
+   * different terms are put into different groups even if their digests are equal, because their logs have
+   * diverged.
    */
   #groupByDigest(index: LogIndex): readonly (readonly MemberId[])[] {
     const states = new Map<string, MemberId[]>();

@@ -1,14 +1,14 @@
 /**
- * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops serving immediately,
- * and fetches the state from a node of the majority:
+ * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops
+ * serving immediately, and fetches the state from a node of the majority:
  *
  *   1  disconnect clients, and transfer leadership
  *   2  mark the state as wrong in the data directory, so that the repair resumes after a restart
  *   3  fetch a snapshot from a node of the majority
  *   4  restart Raft and the state machine from that snapshot, then delete the old snapshots and the mark
  *
- * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So the node
- * continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
+ * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So
+ * the node continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';
@@ -21,8 +21,8 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 import { type ComparisonOptions, StateComparison } from './state-comparison.ts';
 
 /**
- * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot
- * first.
+ * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make
+ * the snapshot first.
  */
 const NEXT_PEER_AFTER_MS = 15_000;
 
@@ -68,7 +68,9 @@ export class StateGuard {
     return this.#quarantine !== null;
   }
 
-  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
+  /**
+   * While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null.
+   */
   get waitingFor(): string | null {
     if (this.#quarantine === null) return null;
     const { reason, from } = this.#quarantine;
@@ -76,8 +78,8 @@ export class StateGuard {
   }
 
   /**
-   * True if the nodes' states differ and no majority has confirmed this node's state. The node then does not send its
-   * current state to peers, because a wrong state could spread to a majority.
+   * True if the nodes' states differ and no majority has confirmed this node's state. The node then does not
+   * send its current state to peers, because a wrong state could spread to a majority.
    */
   get isUnconfirmed(): boolean {
     return this.#comparison.isUnconfirmed;
@@ -89,8 +91,8 @@ export class StateGuard {
   }
 
   /**
-   * Starts guarding the state of a newly started `NodeRuntime`. If the state was marked as wrong before a restart,
-   * `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
+   * Starts guarding the state of a newly started `NodeRuntime`. If the state was marked as wrong before a
+   * restart, `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
    */
   onRuntimeOpened(runtime: GuardedRuntime, distrusted: string | null): void {
     this.#comparison.resetOwnDigests();
@@ -101,8 +103,8 @@ export class StateGuard {
   }
 
   /**
-   * Called when the runtime has stopped. Forgets that its state machine was wrong, because the next runtime loads a
-   * new state machine.
+   * Called when the runtime has stopped. Forgets that its state machine was wrong, because the next runtime
+   * loads a new state machine.
    */
   onRuntimeClosed(): void {
     this.halt();

@@ -1,7 +1,8 @@
 /**
- * Limits the write rate of a regular snapshot, so that it does not delay clients. Such a snapshot need not be fast: it
- * only has to finish before the next one is due. That is when the log has grown by twice the snapshot's size, so a
- * snapshot must be written at 0.5 times the rate of the clients' writes. The factor 0.6 adds a margin.
+ * Limits the write rate of a regular snapshot, so that it does not delay clients. Such a snapshot need not be
+ * fast: it only has to finish before the next one is due. That is when the log has grown by twice the
+ * snapshot's size, so a snapshot must be written at 0.5 times the rate of the clients' writes. The factor 0.6
+ * adds a margin.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
@@ -11,8 +12,9 @@ const BYTES_PER_WRITTEN_BYTE = 0.6;
 /** A snapshot may save up unused bandwidth for at most this long, and then spend it in a burst. */
 const MAX_BURST_MS = 2_000;
 /**
- * The longest time that writing a throttled snapshot may take, in seconds; a large snapshot gets a higher rate. The
- * time is limited because old revisions cannot be freed from memory until the snapshot has written them.
+ * The longest time that writing a throttled snapshot may take, in seconds; a large snapshot gets a higher
+ * rate. The time is limited because old revisions cannot be freed from memory until the snapshot has written
+ * them.
  */
 const MAX_DURATION_S = 15 * 60;
 
@@ -30,7 +32,10 @@ export class BackgroundRateLimiter {
     this.#writtenBytes = writtenBytes;
   }
 
-  /** Starts to pace a job of `bytes` bytes. Sets a minimum rate so that the job finishes within `MAX_DURATION_S`. */
+  /**
+   * Starts to pace a job of `bytes` bytes. Sets a minimum rate so that the job finishes within
+   * `MAX_DURATION_S`.
+   */
   begin(bytes: number): void {
     this.#bytesPerMs = Math.max(BASE_BYTES_PER_SECOND, bytes / MAX_DURATION_S) / 1_000;
     this.#lastWrittenBytes = this.#writtenBytes();

@@ -6,8 +6,8 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 
 const MIN_PAUSE_MS = 5_000;
 /**
- * The longest pause between retries. A permanent failure needs an operator, and until then retries should not keep the
- * disk and the network busy.
+ * The longest pause between retries. A permanent failure needs an operator, and until then retries should not
+ * keep the disk and the network busy.
  */
 const MAX_PAUSE_MS = 5 * 60_000;
 
@@ -25,7 +25,8 @@ export class SnapshotBackoff {
   }
 
   /**
-   * Records a failure and starts the next pause. Returns a text for the log that says when the next attempt follows.
+   * Records a failure and starts the next pause. Returns a text for the log that says when the next attempt
+   * follows.
    */
   failed(): string {
     const pauseMs = exponentialBackoffMs(MIN_PAUSE_MS, this.#failures, MAX_PAUSE_MS);

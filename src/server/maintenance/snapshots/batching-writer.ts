@@ -1,6 +1,6 @@
 /**
- * Lets a snapshot be encoded while its earlier chunks are written. The chunks that arrive during one write share the
- * next write and its sync, as entries of the log do.
+ * Lets a snapshot be encoded while its earlier chunks are written. The chunks that arrive during one write
+ * share the next write and its sync, as entries of the log do.
  */
 import type { SnapshotWriter } from '../../../storage/index.ts';
 
@@ -34,7 +34,10 @@ export class BatchingWriter {
     this.#writeIfIdle();
   }
 
-  /** Calls `resume` when there is room for another chunk, or when all chunks are durable. That may be immediately. */
+  /**
+   * Calls `resume` when there is room for another chunk, or when all chunks are durable. That may be
+   * immediately.
+   */
   wait(until: 'room' | 'durable', resume: () => void): void {
     if (this.#phase === 'ended') return;
     const hasRoom = this.#filledBytes + this.#chunkBytes <= this.#filling.length;

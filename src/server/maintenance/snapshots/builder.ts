@@ -7,8 +7,8 @@
  *
  * If the disk has too little space, the size of the snapshot is only measured, without writing it.
  *
- * A failed snapshot loses nothing, because the log is kept. So the node runs on, reports the failure, and tries again
- * after increasing pauses.
+ * A failed snapshot loses nothing, because the log is kept. So the node runs on, reports the failure, and
+ * tries again after increasing pauses.
  */
 import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
@@ -32,46 +32,54 @@ import { ShrinkDetector } from './shrink-detector.ts';
 /** The shortest pause between two chunks of a dry run or a regular snapshot, so that other work can run. */
 const MIN_PAUSE_MS = 4;
 /**
- * The log must grow by this many times the size of the last snapshot before its size triggers the next one. So those
- * snapshots write at most half as many bytes as the log. Likewise, the log's replay time triggers a snapshot only when
- * it is this many times the time to load the last snapshot.
+ * The log must grow by this many times the size of the last snapshot before its size triggers the next one.
+ * So those snapshots write at most half as many bytes as the log. Likewise, the log's replay time triggers a
+ * snapshot only when it is this many times the time to load the last snapshot.
  */
 const LOG_TO_STATE_RATIO = 2;
 /**
- * Under light load, this share of the usual log growth makes a snapshot due, which saves disk space and restart time.
- * The load is light if snapshots are `LIGHT_LOAD_INTERVAL_MS` apart and average less than 128 kB/s.
+ * Under light load, this share of the usual log growth makes a snapshot due, which saves disk space and
+ * restart time. The load is light if snapshots are `LIGHT_LOAD_INTERVAL_MS` apart and average less than 128
+ * kB/s.
  */
 const LIGHT_LOAD_LOG_SHARE = 1 / 4;
 const LIGHT_LOAD_INTERVAL_MS = 120_000;
 const LIGHT_LOAD_BYTES_PER_MS = 128;
 /**
- * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node serves
- * within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
+ * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node
+ * serves within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
  */
 const MAX_REPLAY_MS = 1_500;
-/** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/reference/limits.md). */
+/**
+ * The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes
+ * (docs/reference/limits.md).
+ */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
- * When disk space is low or the state has shrunk, the node makes an extra snapshot so that it can delete older files.
- * It does so only if the bytes saved exceed both this value and `WORTHWHILE_SHARE` of the new snapshot's size.
+ * When disk space is low or the state has shrunk, the node makes an extra snapshot so that it can delete
+ * older files. It does so only if the bytes saved exceed both this value and `WORTHWHILE_SHARE` of the new
+ * snapshot's size.
  */
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
 /**
- * The pause after a dry run, as a multiple of the dry run's duration. A dry run measures a snapshot's size without
- * writing it. The pause is long because dry runs often find that a new snapshot would free no space.
+ * The pause after a dry run, as a multiple of the dry run's duration. A dry run measures a snapshot's size
+ * without writing it. The pause is long because dry runs often find that a new snapshot would free no space.
  */
 const DRY_RUN_PAUSE_FACTOR = 10;
 /**
- * A snapshot in progress keeps the keys that were deleted and compacted after it began. A node that catches up from the
- * log can add their replacements before the snapshot is done, and has no room for both. So a node that is low on memory
- * begins such a snapshot again once it has applied this much log, but only a few times in a row, so that one is
- * finished.
+ * A snapshot in progress keeps the keys that were deleted and compacted after it began. A node that catches
+ * up from the log can add their replacements before the snapshot is done, and has no room for both. So a node
+ * that is low on memory begins such a snapshot again once it has applied this much log, but only a few times
+ * in a row, so that one is finished.
  */
 const RESTART_AFTER_BYTES = 1024 * 1024;
 const MAX_RESTARTS = 3;
 const EMPTY_LOG: AppliedLogTotals = { bytes: 0, replayMs: 0 };
-/** A value below every revision. `#compactRevisionKnown` has this value until the size of a snapshot is first known. */
+/**
+ * A value below every revision. `#compactRevisionKnown` has this value until the size of a snapshot is first
+ * known.
+ */
 const NEVER = -1;
 
 /** What the node provides for making snapshots. */
@@ -85,13 +93,19 @@ export interface BuilderDeps {
   /** Paces the urgent ones. */
   readonly pacer: TransferPacer;
   readonly clusterId: string;
-  /** The commit index stored in the log at startup. No snapshot is made until the node has applied the log that far. */
+  /**
+   * The commit index stored in the log at startup. No snapshot is made until the node has applied the log
+   * that far.
+   */
   readonly committedAtStart: LogIndex;
   /** The bytes of log to apply between two snapshots. The interval is longer if snapshots are large. */
   readonly everyLogBytes: number;
   /** Returns eight random hex digits. */
   readonly randomSuffix: () => string;
-  /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
+  /**
+   * Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes`
+   * afterwards.
+   */
   readonly spaceFor: (freesBytes: number) => number;
   /** Returns true while free disk space is low. */
   readonly isLowOnDisk: () => boolean;
@@ -106,13 +120,15 @@ export interface BuilderOptions extends BuilderDeps {
   /** Called when a snapshot could not be made. */
   readonly notMade: (error: QuorateError) => void;
   /**
-   * Returns true if a peer, a client or a log repair waits for a snapshot. A snapshot is then made even if the log is
-   * short.
+   * Returns true if a peer, a client or a log repair waits for a snapshot. A snapshot is then made even if
+   * the log is short.
    */
   readonly isAwaited: (appliedIndex: LogIndex) => boolean;
   /** Returns true if a client waits for a backup. The backoff after a failed snapshot is then skipped. */
   readonly isBackupAwaited: () => boolean;
-  /** Returns true if a snapshot that ends at `index` would only delay the newer one that a backup waits for. */
+  /**
+   * Returns true if a snapshot that ends at `index` would only delay the newer one that a backup waits for.
+   */
   readonly isSuperseded: (index: LogIndex) => boolean;
   readonly made: (manifest: SnapshotManifest) => void;
   readonly warn: (message: string) => void;
@@ -147,8 +163,8 @@ interface SnapshotInProgress {
   readonly begunAt: Millis;
   readonly log: AppliedLogTotals;
   /**
-   * The most bytes that the snapshot may use; it can only fall. The current free space alone is not a safe limit,
-   * because it is measured only once a second.
+   * The most bytes that the snapshot may use; it can only fall. The current free space alone is not a safe
+   * limit, because it is measured only once a second.
    */
   maxBytes: number;
   /** The number of rows in the state. */
@@ -167,11 +183,14 @@ export class SnapshotBuilder {
   /** The current totals of the applied log. `#logBefore` holds the totals at the last complete snapshot. */
   #log: AppliedLogTotals = EMPTY_LOG;
   #logBefore: AppliedLogTotals = EMPTY_LOG;
-  /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
+  /**
+   * The expected size of the next snapshot: the size of the last one that was written, or measured in a dry
+   * run.
+   */
   #expectedBytes: number;
   /**
-   * The oldest revision in history when the next snapshot's size was last estimated (`#expectedBytes`). If history has
-   * been compacted further since then, the estimate may be too high.
+   * The oldest revision in history when the next snapshot's size was last estimated (`#expectedBytes`). If
+   * history has been compacted further since then, the estimate may be too high.
    */
   #compactRevisionKnown: Revision;
   /** The number of rows in the state when the last snapshot was made or measured. */
@@ -210,7 +229,10 @@ export class SnapshotBuilder {
     return this.#isDueByLogGrowth;
   }
 
-  /** Makes a snapshot due if the state has shrunk enough. With low disk space, `#wouldFreeSpace` decides instead. */
+  /**
+   * Makes a snapshot due if the state has shrunk enough. With low disk space, `#wouldFreeSpace` decides
+   * instead.
+   */
   checkForShrinking(): void {
     const { machine, everyLogBytes, isLowOnDisk } = this.#options;
     const minBytes = Math.max(
@@ -220,7 +242,9 @@ export class SnapshotBuilder {
     this.#isDueByShrinking = this.#shrinkDetector.check(minBytes) && !isLowOnDisk();
   }
 
-  /** Begins a snapshot, or a dry run that measures one, if due. Call it only while no entry is partly applied. */
+  /**
+   * Begins a snapshot, or a dry run that measures one, if due. Call it only while no entry is partly applied.
+   */
   beginIfDue(applied: () => AppliedLogState): void {
     const { store, isAwaited, machine, durableTerm, committedAtStart } = this.#options;
     if (machine.appliedIndex < committedAtStart) return;
@@ -235,15 +259,15 @@ export class SnapshotBuilder {
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
     const isDue = isWanted || this.#isDueByLogGrowth || this.#isDueByShrinking || this.#failure !== null;
     if (!isDue && freesSpace === 'no') return;
-    // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
-    // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
-    // backoff. So the node frees disk space soon after keys are deleted and history is compacted.
+    // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures
+    // the snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run
+    // ends the backoff. So the node frees disk space soon after keys are deleted and history is compacted.
     const mayWrite = this.#mayAttempt;
     const mayBegin = mayWrite || (freesSpace === 'perhaps' && this.#failure?.error.code === 'NO_SPACE');
     if (this.#current !== null || this.#halted || !mayBegin) return;
     const now = applied();
-    // Wait until the current term is durable. Otherwise a restart could find a snapshot with a later term than the
-    // stored one (`Raft.restore`).
+    // Wait until the current term is durable. Otherwise a restart could find a snapshot with a later term
+    // than the stored one (`Raft.restore`).
     if (durableTerm() < now.term) return;
     const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#availableBytes;
     this.#options.explain?.(
@@ -299,8 +323,8 @@ export class SnapshotBuilder {
   }
 
   /**
-   * Whether enough log was applied for the next snapshot. Both bytes and replay time count, because small entries take
-   * much longer to replay than their size suggests.
+   * Whether enough log was applied for the next snapshot. Both bytes and replay time count, because small
+   * entries take much longer to replay than their size suggests.
    */
   get #isDueByLogGrowth(): boolean {
     const { store, machine, everyLogBytes } = this.#options;
@@ -317,8 +341,9 @@ export class SnapshotBuilder {
   }
 
   /**
-   * Whether a snapshot may be attempted: the backoff after the last failure is over, a client waits for a backup, or
-   * the last attempt lacked space and there is much more now, as after the scratch file has shrunk.
+   * Whether a snapshot may be attempted: the backoff after the last failure is over, a client waits for a
+   * backup, or the last attempt lacked space and there is much more now, as after the scratch file has
+   * shrunk.
    */
   get #mayAttempt(): boolean {
     if (this.#backoff.isOver || this.#options.isBackupAwaited()) return true;
@@ -336,9 +361,10 @@ export class SnapshotBuilder {
   }
 
   /**
-   * Whether disk space is low and a new snapshot would free some. Deleted keys stay in the log and in the last snapshot
-   * until a new snapshot replaces both. A regular snapshot would not come, because the log barely grows on a full disk.
-   * Returns 'perhaps' if history has been compacted: the state may have shrunk, so its size must be measured first.
+   * Whether disk space is low and a new snapshot would free some. Deleted keys stay in the log and in the
+   * last snapshot until a new snapshot replaces both. A regular snapshot would not come, because the log
+   * barely grows on a full disk. Returns 'perhaps' if history has been compacted: the state may have shrunk,
+   * so its size must be measured first.
    */
   #wouldFreeSpace(): 'no' | 'perhaps' | 'yes' {
     const { machine, isLowOnDisk, clock } = this.#options;
@@ -428,8 +454,9 @@ export class SnapshotBuilder {
   }
 
   /**
-   * Whether the snapshot gets all the time that clients leave free. There are three such cases: a peer or a client waits
-   * for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is running low.
+   * Whether the snapshot gets all the time that clients leave free. There are three such cases: a peer or a
+   * client waits for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is
+   * running low.
    */
   #isUrgent({ bytes }: SnapshotInProgress): boolean {
     const { store, machine, isAwaited, isLowOnDisk } = this.#options;
@@ -438,7 +465,10 @@ export class SnapshotBuilder {
     return isWanted || isLowOnDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
   }
 
-  /** Encodes the next part of the state. Returns null if the scratch file is corrupt: only a restart repairs that. */
+  /**
+   * Encodes the next part of the state. Returns null if the scratch file is corrupt: only a restart repairs
+   * that.
+   */
   #nextChunk(current: SnapshotInProgress): IteratorResult<Uint8Array | null> | null {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');

@@ -9,8 +9,9 @@ import { StateRowReader } from '../../../wire/snapshots/state-codec.ts';
 import { StateRowWriter } from '../../../wire/snapshots/state-writer.ts';
 
 /**
- * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid only until
- * the iterator is advanced. Yields null after each page of rows, so that the caller can pause for other work.
+ * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid
+ * only until the iterator is advanced. Yields null after each page of rows, so that the caller can pause for
+ * other work.
  */
 export function* encodeChunks(
   pages: Iterable<readonly StateRow[]>,
@@ -52,7 +53,10 @@ export class SnapshotDecoder {
     );
   }
 
-  /** Returns the restored state machine. Throws CORRUPT unless its index and digest match the snapshot's manifest. */
+  /**
+   * Returns the restored state machine. Throws CORRUPT unless its index and digest match the snapshot's
+   * manifest.
+   */
   finish(): StateMachine {
     const { last, digest } = this.#manifest;
     const machine = this.#treatErrorsAsCorruption(() =>
@@ -69,8 +73,8 @@ export class SnapshotDecoder {
   }
 
   /**
-   * Runs `work`, and turns unexpected errors into CORRUPT. During a restore, a broken invariant of the state machine
-   * means corrupt data, not a bug.
+   * Runs `work`, and turns unexpected errors into CORRUPT. During a restore, a broken invariant of the state
+   * machine means corrupt data, not a bug.
    */
   #treatErrorsAsCorruption<T>(work: () => T): T {
     try {
@@ -91,8 +95,8 @@ export class SnapshotDecoder {
 export interface StateOptions {
   readonly stateLimits: StateLimits | undefined;
   /**
-   * Returns the value storage for a new state machine. Each state machine gets its own temporary file for values that
-   * do not fit into memory.
+   * Returns the value storage for a new state machine. Each state machine gets its own temporary file for
+   * values that do not fit into memory.
    */
   newMemory(this: void): MemoryOptions;
   /** Called for each chunk or archived entry with a line that says how much of the state is loaded. */

@@ -3,10 +3,10 @@
  *
  *   snapshotRequest ─► snapshot (its manifest) ─► partRequest, part, … ─► all chunks on disk ─► installer.ts
  *
- * The chunks go only to the disk, and the node keeps its state and its vote meanwhile. After an interruption the fetch
- * continues where it stopped, with any node that has a snapshot of the same entry. All nodes make their snapshots at
- * the same entries and with the same bytes, and each chunk is checked. A failed fetch is retried after increasing
- * pauses.
+ * The chunks go only to the disk, and the node keeps its state and its vote meanwhile. After an interruption
+ * the fetch continues where it stopped, with any node that has a snapshot of the same entry. All nodes make
+ * their snapshots at the same entries and with the same bytes, and each chunk is checked. A failed fetch is
+ * retried after increasing pauses.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/index.ts';
@@ -25,13 +25,14 @@ import type { SnapshotInstaller } from './installer.ts';
 import { PartAssembler } from './transfer-parts.ts';
 
 /**
- * How long this node reports that it needs a snapshot (`isCatchingUp`) after the last call of `requestSnapshot`. While it
- * needs entries that the leader has compacted, each heartbeat from the leader causes such a call.
+ * How long this node reports that it needs a snapshot (`isCatchingUp`) after the last call of
+ * `requestSnapshot`. While it needs entries that the leader has compacted, each heartbeat from the leader
+ * causes such a call.
  */
 const BEHIND_EXPIRY_MS = 1_000;
 /**
- * If nothing arrives for this long, the snapshot is requested again. This timeout is longer than the pauses of a
- * rate-limited sender.
+ * If nothing arrives for this long, the snapshot is requested again. This timeout is longer than the pauses
+ * of a rate-limited sender.
  */
 const REQUEST_TIMEOUT_MS = 5_000;
 
@@ -48,7 +49,10 @@ export interface FetcherOptions {
   readonly durableTerm: () => Term;
   readonly onNoSpace: () => void;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** Called when a transfer begins. `existingBytes` is the number of bytes already on disk from an earlier attempt. */
+  /**
+   * Called when a transfer begins. `existingBytes` is the number of bytes already on disk from an earlier
+   * attempt.
+   */
   readonly fetching: (manifest: SnapshotManifest, existingBytes: number) => void;
   readonly fetched: (manifest: SnapshotManifest) => void;
   readonly failed: (error: unknown) => void;
@@ -100,8 +104,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Asks `leader` for a snapshot, unless a fetch is making progress. Called repeatedly while this node lacks entries.
-   * `minIndex` is the index that the snapshot must contain; 0 accepts any snapshot.
+   * Asks `leader` for a snapshot, unless a fetch is making progress. Called repeatedly while this node lacks
+   * entries. `minIndex` is the index that the snapshot must contain; 0 accepts any snapshot.
    */
   requestSnapshot(leader: MemberId, minIndex: LogIndex = 0): void {
     const { clock, installer, send, explain } = this.#options;
@@ -109,13 +113,15 @@ export class SnapshotFetcher {
     const now = clock.now();
     this.#lastBehindAt = now;
     if (phase.type === 'opening' || phase.type === 'complete' || phase.type === 'halted') return;
-    // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check again now.
+    // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check
+    // again now.
     if (phase.type === 'receiving') this.#continueDownload(phase);
-    // Do not request the snapshot again while a chunk is being written: the delay is then caused by this node's disk.
+    // Do not request the snapshot again while a chunk is being written: the delay is then caused by this
+    // node's disk.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
     const isFresh = now - this.#lastProgressAt < REQUEST_TIMEOUT_MS;
-    // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only committed
-    // entries.
+    // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only
+    // committed entries.
     if (isFresh && (phase.type === 'receiving' || (phase.type === 'requested' && phase.from === leader))) {
       return;
     }
@@ -135,8 +141,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Abandons the download and deletes partial snapshots that are no longer needed. A snapshot is not needed once this
-   * node has applied all its entries, for example from the log of a new leader.
+   * Abandons the download and deletes partial snapshots that are no longer needed. A snapshot is not needed
+   * once this node has applied all its entries, for example from the log of a new leader.
    */
   discardObsolete(): void {
     const phase = this.#phase;
@@ -214,8 +220,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Continues the download: requests more data from the sender, and writes the next complete chunk to disk unless a
-   * write is in progress. Finishes the snapshot once all chunks are written.
+   * Continues the download: requests more data from the sender, and writes the next complete chunk to disk
+   * unless a write is in progress. Finishes the snapshot once all chunks are written.
    */
   #continueDownload(phase: ReceivingPhase): void {
     if (this.#hasApplied(phase.manifest.id)) return this.discardObsolete();
@@ -256,8 +262,9 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Hands over the received snapshot. Does nothing until the term on this node's disk has reached the snapshot's term.
-   * Otherwise the node could restart in an older term and accept a leader whose log lacks the snapshot's entries.
+   * Hands over the received snapshot. Does nothing until the term on this node's disk has reached the
+   * snapshot's term. Otherwise the node could restart in an older term and accept a leader whose log lacks
+   * the snapshot's entries.
    */
   #finishIfTermDurable({ manifest }: ReceivingPhase): void {
     const { clock, fetched } = this.#options;
@@ -273,7 +280,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Handles a failed fetch. Corrupt data and a full disk are retried after a backoff; any other error stops the node.
+   * Handles a failed fetch. Corrupt data and a full disk are retried after a backoff; any other error stops
+   * the node.
    */
   #onFailed(during: OpeningPhase | ReceivingPhase, error: unknown): void {
     if (this.#phase !== during) return;

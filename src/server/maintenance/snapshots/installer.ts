@@ -1,11 +1,12 @@
 /**
- * Turns a fetched snapshot into the node's state, and remembers failed fetches. It outlives the node's runtimes, because
- * the old runtime is closed before the new state is built: a node has memory for only one state.
+ * Turns a fetched snapshot into the node's state, and remembers failed fetches. It outlives the node's
+ * runtimes, because the old runtime is closed before the new state is built: a node has memory for only one
+ * state.
  *
  *   all chunks on disk ─► old runtime closed ─► state built ─► digest right ─► manifest durable ─► new runtime
  *
- * Until its manifest is written, a snapshot replaces nothing. So after a failure or a crash the node starts again from
- * its own snapshot and log.
+ * Until its manifest is written, a snapshot replaces nothing. So after a failure or a crash the node starts
+ * again from its own snapshot and log.
  */
 import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -38,16 +39,16 @@ export class SnapshotInstaller {
   }
 
   /**
-   * The partly fetched snapshots that are worth resuming. The last one that turned out to be corrupt is left out,
-   * because the sender would then offer it again instead of a newer one.
+   * The partly fetched snapshots that are worth resuming. The last one that turned out to be corrupt is left
+   * out, because the sender would then offer it again instead of a newer one.
    */
   get resumableIds(): readonly string[] {
     return this.#options.store.unfinished.filter((id) => id !== this.#lastCorruptId);
   }
 
   /**
-   * Builds the state from a snapshot whose chunks are all on disk, and then writes its manifest. Returns null if the
-   * snapshot is corrupt or the disk is full.
+   * Builds the state from a snapshot whose chunks are all on disk, and then writes its manifest. Returns null
+   * if the snapshot is corrupt or the disk is full.
    */
   async install(manifest: SnapshotManifest): Promise<RestoredState | null> {
     const { store, state } = this.#options;
@@ -65,7 +66,10 @@ export class SnapshotInstaller {
     return restored;
   }
 
-  /** Starts a pause after corrupt data or a full disk. Rejects with any other `error`, which must stop the node. */
+  /**
+   * Starts a pause after corrupt data or a full disk. Rejects with any other `error`, which must stop the
+   * node.
+   */
   async backOffOrRethrow({ id }: SnapshotManifest, error: unknown): Promise<void> {
     if (!QuorateError.is(error) || (error.code !== 'CORRUPT' && error.code !== 'NO_SPACE')) throw error;
     const { store, warn } = this.#options;

@@ -35,8 +35,8 @@ export class ArchiverPins {
   }
 
   /**
-   * Releases the log up to `through` or the oldest pin, whichever comes first, and returns that index. Ignores the pins
-   * of spans that begin before `minLogBytes`.
+   * Releases the log up to `through` or the oldest pin, whichever comes first, and returns that index.
+   * Ignores the pins of spans that begin before `minLogBytes`.
    */
   release(through: LogIndex, minLogBytes: number, now: Millis): LogIndex {
     const pinned = this.#spans.find((span) => span.pinnedUntil >= now && span.logBytesAtStart >= minLogBytes);

@@ -1,7 +1,7 @@
 /**
- * Provides snapshots to clients, as for backups. Each request names a log entry that the snapshot must include. If the
- * snapshot in progress ends before that entry, the request waits for the next snapshot. A snapshot stays on disk until
- * all its clients have released it.
+ * Provides snapshots to clients, as for backups. Each request names a log entry that the snapshot must
+ * include. If the snapshot in progress ends before that entry, the request waits for the next snapshot. A
+ * snapshot stays on disk until all its clients have released it.
  */
 
 import { Deferred } from '../../../base/deferred.ts';
@@ -14,9 +14,15 @@ import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 
-/** The most snapshots that clients may hold concurrently. Each may keep an otherwise unneeded snapshot on disk. */
+/**
+ * The most snapshots that clients may hold concurrently. Each may keep an otherwise unneeded snapshot on
+ * disk.
+ */
 const MAX_PINNED = 4;
-/** The most snapshots that one principal may hold concurrently, so that other principals can still make backups. */
+/**
+ * The most snapshots that one principal may hold concurrently, so that other principals can still make
+ * backups.
+ */
 const MAX_PINNED_PER_PRINCIPAL = 2;
 
 export interface PinnedSnapshot {
@@ -62,8 +68,9 @@ export class OnDemandSnapshots {
   }
 
   /**
-   * Resolves with a snapshot that contains the entry `through`, and keeps it on disk until it is released. Rejects with
-   * OVERLOADED, with the error of a failed snapshot, or with SHUTTING_DOWN if the node stops first.
+   * Resolves with a snapshot that contains the entry `through`, and keeps it on disk until it is released.
+   * Rejects with OVERLOADED, with the error of a failed snapshot, or with SHUTTING_DOWN if the node stops
+   * first.
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
     if (this.#requests.size === MAX_PINNED) {

@@ -1,6 +1,6 @@
 /**
- * Loads the state with which a node starts: the newest complete snapshot, or an empty state if the log begins at the
- * first entry.
+ * Loads the state with which a node starts: the newest complete snapshot, or an empty state if the log begins
+ * at the first entry.
  */
 
 import type { StateMachine } from '../../../kv/index.ts';
@@ -30,8 +30,8 @@ export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptio
 const LOG_START: LogPosition = { index: 0, term: 0 };
 
 /**
- * Loads the newest intact snapshot. A node normally keeps two snapshots and the log since the older one. So if the
- * newest snapshot is corrupt, the node can still start; it only has more log to replay.
+ * Loads the newest intact snapshot. A node normally keeps two snapshots and the log since the older one. So
+ * if the newest snapshot is corrupt, the node can still start; it only has more log to replay.
  */
 export async function restoreState(
   store: SnapshotStore,

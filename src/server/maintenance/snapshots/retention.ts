@@ -4,10 +4,10 @@
  *   log            ├────────────────────────────────┤      begins at the oldest snapshot that is kept
  *   snapshots      older           newest
  *
- * The older snapshot is used if the newest turns out to be corrupt at a start. The log after the older snapshot serves
- * followers that are behind. When disk space is low, the older snapshot and that part of the log are deleted. While two
- * nodes have different states, the last snapshot from before the divergence is kept as well. A third node can replay
- * the log from that snapshot, and so show which state is right.
+ * The older snapshot is used if the newest turns out to be corrupt at a start. The log after the older
+ * snapshot serves followers that are behind. When disk space is low, the older snapshot and that part of the
+ * log are deleted. While two nodes have different states, the last snapshot from before the divergence is
+ * kept as well. A third node can replay the log from that snapshot, and so show which state is right.
  */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
@@ -33,8 +33,8 @@ export class SnapshotRetention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
   /**
-   * When disk space is low or the log is corrupt, the node verifies its newest snapshot and deletes the older ones.
-   * This is the id of the snapshot that it last kept in that way; null if there is none.
+   * When disk space is low or the log is corrupt, the node verifies its newest snapshot and deletes the older
+   * ones. This is the id of the snapshot that it last kept in that way; null if there is none.
    */
   #soleRetainedId: string | null = null;
   #halted = false;
@@ -48,9 +48,9 @@ export class SnapshotRetention {
   }
 
   /**
-   * Deletes the snapshots and the log that are no longer needed. Only this method keeps what followers and archivers
-   * have pinned, so disk pressure and log repair override a pin. The last snapshot at or before `agreedIndex`, where a
-   * majority had this node's state, is kept too.
+   * Deletes the snapshots and the log that are no longer needed. Only this method keeps what followers and
+   * archivers have pinned, so disk pressure and log repair override a pin. The last snapshot at or before
+   * `agreedIndex`, where a majority had this node's state, is kept too.
    */
   prune(agreedIndex: LogIndex, pinnedBefore: (index: LogIndex) => Iterable<SnapshotManifest>): void {
     const { store } = this.#options;
@@ -64,8 +64,8 @@ export class SnapshotRetention {
   }
 
   /**
-   * Verifies the newest snapshot, and then deletes older snapshots and the log before it. Called repeatedly while disk
-   * space is low.
+   * Verifies the newest snapshot, and then deletes older snapshots and the log before it. Called repeatedly
+   * while disk space is low.
    */
   freeSpace(): void {
     const { store, idsBeingSent, idsBeingSaved } = this.#options;
@@ -78,8 +78,9 @@ export class SnapshotRetention {
   }
 
   /**
-   * Frees disk space after a new snapshot did not fit. Deletes the files of corrupt snapshots even if no intact
-   * snapshot is left, because the new snapshot needs their space. A last snapshot that was only unreadable is kept.
+   * Frees disk space after a new snapshot did not fit. Deletes the files of corrupt snapshots even if no
+   * intact snapshot is left, because the new snapshot needs their space. A last snapshot that was only
+   * unreadable is kept.
    */
   onNoSpace(): void {
     const { manifests, readError } = this.#options.store;
@@ -88,7 +89,9 @@ export class SnapshotRetention {
     this.freeSpace();
   }
 
-  /** Removes a corrupt part of the log: verifies the newest snapshot, and then deletes everything before it. */
+  /**
+   * Removes a corrupt part of the log: verifies the newest snapshot, and then deletes everything before it.
+   */
   discardCorruptLog(): void {
     this.#beginPruneToNewest('the log before the newest snapshot is corrupt');
   }

@@ -1,8 +1,10 @@
 /**
- * Detects that the snapshots and the log hold a much larger state than the current one, as after a compaction. Log
- * growth would not replace them on an idle node. It takes two new snapshots to do so, one per check.
+ * Detects that the snapshots and the log hold a much larger state than the current one, as after a
+ * compaction. Log growth would not replace them on an idle node. It takes two new snapshots to do so, one per
+ * check.
  *
- * Sizes are compared only with earlier values of the same estimate, so a state that does not shrink is never rewritten.
+ * Sizes are compared only with earlier values of the same estimate, so a state that does not shrink is never
+ * rewritten.
  */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
@@ -11,17 +13,23 @@ import type { SnapshotManifest } from '../../../storage/index.ts';
 export const SHRINK_CHECK_INTERVAL_MS = 60_000;
 /**
  * Space is not reclaimed if the current write rate would refill it within this many checks. That is twice the
- * compaction interval of Kubernetes, whose compactions therefore cause no additional snapshots under a steady load.
+ * compaction interval of Kubernetes, whose compactions therefore cause no additional snapshots under a steady
+ * load.
  */
 const REFILL_CHECKS = 10;
 
 export class ShrinkDetector {
   readonly #machine: StateMachine;
-  /** The state's peak size in three consecutive periods: from the older snapshot, the newest, and the last attempt. */
+  /**
+   * The state's peak size in three consecutive periods: from the older snapshot, the newest, and the last
+   * attempt.
+   */
   readonly #peakBytes: { older: number; newest: number; attempt: number };
   #addedBytesAtCheck: number;
 
-  /** `machine` must hold the state of the newest snapshot. Replaying the log then restores the later peaks. */
+  /**
+   * `machine` must hold the state of the newest snapshot. Replaying the log then restores the later peaks.
+   */
   constructor(machine: StateMachine, [newest, older]: readonly SnapshotManifest[]) {
     this.#machine = machine;
     this.#addedBytesAtCheck = machine.addedHistoryBytes;
@@ -44,7 +52,9 @@ export class ShrinkDetector {
     this.#peakBytes.newest = 0;
   }
 
-  /** Returns true if the state has shrunk by more than `minBytes`, and writes will not refill that space soon. */
+  /**
+   * Returns true if the state has shrunk by more than `minBytes`, and writes will not refill that space soon.
+   */
   check(minBytes: number): boolean {
     const { estimatedBytes, addedHistoryBytes } = this.#machine;
     const refillBytes = REFILL_CHECKS * (addedHistoryBytes - this.#addedBytesAtCheck);

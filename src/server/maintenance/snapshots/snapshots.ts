@@ -1,4 +1,7 @@
-/** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
+/**
+ * Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is
+ * behind.
+ */
 import type { Millis } from '../../../base/clock.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
@@ -25,11 +28,20 @@ export interface SnapshotsOptions
   /** Returns the position, term and membership of the state as it is now. */
   readonly appliedState: () => AppliedLogState;
   readonly installer: FetcherOptions['installer'];
-  /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
+  /**
+   * Returns true if another node's state differs from this node's, and no majority shows which state is
+   * right.
+   */
   readonly isUnconfirmed: () => boolean;
-  /** Returns true from such a mismatch until a majority confirms this node's state, even if the peer disconnects. */
+  /**
+   * Returns true from such a mismatch until a majority confirms this node's state, even if the peer
+   * disconnects.
+   */
   readonly hasUnresolvedMismatch: () => boolean;
-  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
+  /**
+   * Returns the last log index at which a comparison of state hashes showed that a majority agrees with this
+   * node.
+   */
   readonly agreedIndex: () => LogIndex;
 }
 
@@ -39,7 +51,10 @@ export interface SnapshotsEffects {
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;
   fetching(manifest: SnapshotManifest, existingBytes: number): void;
-  /** Called when all chunks of a peer's snapshot are on disk. The runtime must be closed, and the snapshot installed. */
+  /**
+   * Called when all chunks of a peer's snapshot are on disk. The runtime must be closed, and the snapshot
+   * installed.
+   */
   fetched(manifest: SnapshotManifest): void;
   warn(message: string): void;
   failed(error: unknown): void;
@@ -56,12 +71,17 @@ export class Snapshots {
   readonly #archiverPins = new ArchiverPins();
   readonly #onDemand: OnDemandSnapshots;
   readonly #timer: Timer;
-  /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
+  /**
+   * True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does.
+   */
   #isActive = true;
   #reclaimAt: Millis;
   #halted = false;
   #isDistrusted = false;
-  /** True if the log is corrupt: a snapshot is made as soon as possible, and the log before it is then deleted. */
+  /**
+   * True if the log is corrupt: a snapshot is made as soon as possible, and the log before it is then
+   * deleted.
+   */
   #replacesLog = false;
 
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
@@ -70,8 +90,8 @@ export class Snapshots {
     this.#reclaimAt = options.clock.now() + SHRINK_CHECK_INTERVAL_MS;
     this.#timer = options.timers.add(() => this.beginOrPruneIfDue());
     this.#timer.runBy(IMMEDIATELY);
-    // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
-    // confirmed. Otherwise a wrong state could spread to a majority.
+    // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a
+    // majority has confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isUnconfirmed() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
@@ -87,7 +107,8 @@ export class Snapshots {
       },
     });
     const onNoSpace = (): void => this.#retention.onNoSpace();
-    // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
+    // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it
+    // frees.
     const availableBytes = (): number => options.spaceFor(this.#builder.reclaimableBytes);
     this.#newFetcher = (machine) =>
       new SnapshotFetcher({ ...options, ...effects, availableBytes, onNoSpace, machine });
@@ -147,14 +168,16 @@ export class Snapshots {
     this.#builder.checkForShrinking();
     // A download can reuse the files of a corrupt or partly fetched snapshot.
     if (store.manifests.length === 0 || store.hasLostSnapshot || store.unfinished.length > 0) return;
-    // The last entries of an idle cluster are never compared, so the absence of a mismatch counts as agreement.
+    // The last entries of an idle cluster are never compared, so the absence of a mismatch counts as
+    // agreement.
     this.#retention.prune(Infinity, (index) => this.#source.pinnedByFollowers(index));
   }
 
   /**
-   * Returns a snapshot that includes the log entry at index `through`, and waits for a new one if none does. Rejects
-   * with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also rejects with
-   * OVERLOADED or SHUTTING_DOWN, and with NO_SPACE, IO_FAILED or INTERNAL if the snapshot cannot be made.
+   * Returns a snapshot that includes the log entry at index `through`, and waits for a new one if none does.
+   * Rejects with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also
+   * rejects with OVERLOADED or SHUTTING_DOWN, and with NO_SPACE, IO_FAILED or INTERNAL if the snapshot cannot
+   * be made.
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
     if (this.#options.isUnconfirmed()) {
@@ -184,7 +207,10 @@ export class Snapshots {
     this.#isActive = true;
   }
 
-  /** Replaces a corrupt log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
+  /**
+   * Replaces a corrupt log with a snapshot of the current state. If no such snapshot exists yet, one is made
+   * first.
+   */
   replaceLog(): void {
     const { store, machine } = this.#options;
     const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
@@ -193,19 +219,21 @@ export class Snapshots {
     this.#timer.runBy(IMMEDIATELY);
   }
 
-  /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
+  /**
+   * Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk.
+   */
   markStateCorrupt(): void {
     this.halt();
     this.#halted = false;
     this.#isDistrusted = true;
-    // The fetcher discards snapshots that end at or before the applied index. Give it an applied index of 0, because
-    // this node's wrong state must be replaced even by a snapshot that is no newer.
+    // The fetcher discards snapshots that end at or before the applied index. Give it an applied index of 0,
+    // because this node's wrong state must be replaced even by a snapshot that is no newer.
     this.#fetcher = this.#newFetcher({ appliedIndex: 0 });
   }
 
   /**
-   * Asks the peer `from` for a snapshot that includes log index `minIndex`, to replace this node's wrong state. Call
-   * `markStateCorrupt` first.
+   * Asks the peer `from` for a snapshot that includes log index `minIndex`, to replace this node's wrong
+   * state. Call `markStateCorrupt` first.
    */
   refetch(from: MemberId, minIndex: LogIndex): void {
     this.#fetcher.requestSnapshot(from, minIndex);

@@ -1,7 +1,7 @@
 /**
- * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each part, so it
- * controls the speed. The sender pauses while its clients need the node. Parts are sent in the order of
- * their requests.
+ * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each
+ * part, so it controls the speed. The sender pauses while its clients need the node. Parts are sent in the
+ * order of their requests.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
@@ -110,8 +110,9 @@ export class SnapshotSource {
   }
 
   /**
-   * Responds to a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots that the peer
-   * has partly received; one of those is preferred. If no snapshot is recent enough, responds once the next one is made.
+   * Responds to a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots
+   * that the peer has partly received; one of those is preferred. If no snapshot is recent enough, responds
+   * once the next one is made.
    */
   onSnapshotRequest(peer: MemberId, begun: readonly string[], minIndex: LogIndex): void {
     const { store, clock, send, isTrusted, appliedBytes, explain } = this.#options;
@@ -119,8 +120,9 @@ export class SnapshotSource {
     const manifests = trusted.filter(({ last }) => last.index >= minIndex);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => haveSameLastIndex(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
-    // If a new snapshot is needed, let the peer wait for it only if all existing snapshots are trusted. An untrusted
-    // snapshot means that this node's state may be wrong, and a new snapshot would contain the same error.
+    // If a new snapshot is needed, let the peer wait for it only if all existing snapshots are trusted. An
+    // untrusted snapshot means that this node's state may be wrong, and a new snapshot would contain the same
+    // error.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
       explain?.(
@@ -144,8 +146,8 @@ export class SnapshotSource {
 
   onPartRequest(peer: MemberId, id: string, part: number): void {
     const transfer = this.#transfers.get(peer);
-    // Reject the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
-    // wrong state. The receiver then starts again.
+    // Reject the part if this node has no record of the transfer, as after a restart, or if the snapshot may
+    // contain a wrong state. The receiver then starts again.
     if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest)) {
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });
     }

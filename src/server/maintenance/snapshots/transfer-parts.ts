@@ -1,6 +1,6 @@
 /**
- * On disk a snapshot consists of chunks, and on the network of smaller parts. A chunk is large enough to justify a disk
- * sync, and a part is small enough not to delay the next heartbeat.
+ * On disk a snapshot consists of chunks, and on the network of smaller parts. A chunk is large enough to
+ * justify a disk sync, and a part is small enough not to delay the next heartbeat.
  *
  *   chunks   ├─────── 256 KiB ───────┼───────────── …
  *   parts    ├ 64 ┼ 64 ┼ 64 ┼ 64 KiB ┼────┼────┼─── …
@@ -8,19 +8,22 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 
-/** The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit. */
+/**
+ * The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit.
+ */
 const MIN_PARTS = 2;
 export const MAX_PARTS = 16;
 /**
- * If a snapshot part spends longer than this queued behind other data, the number of parts in flight is halved. The
- * limit is half the default heartbeat interval, because heartbeats wait in the same queue.
+ * If a snapshot part spends longer than this queued behind other data, the number of parts in flight is
+ * halved. The limit is half the default heartbeat interval, because heartbeats wait in the same queue.
  */
 const MAX_QUEUE_DELAY_MS = 25;
 
 /**
- * Controls how many parts of a snapshot are in flight concurrently. Heartbeats share the connection and queue behind the
- * parts. So a low-bandwidth link needs a small window, while a high-latency link needs a large one to stay busy. The
- * queueing delay tells the two apart: a part's response time minus the shortest response time so far.
+ * Controls how many parts of a snapshot are in flight concurrently. Heartbeats share the connection and queue
+ * behind the parts. So a low-bandwidth link needs a small window, while a high-latency link needs a large one
+ * to stay busy. The queueing delay tells the two apart: a part's response time minus the shortest response
+ * time so far.
  *
  *   10 Mbit/s             64 KiB take 52 ms: two parts at a time
  *   1 Gbit/s, far away    64 KiB take one round trip, whatever their number: as many as allowed
@@ -43,8 +46,8 @@ class TransferWindow {
 
 export const PARTS_PER_CHUNK = 4;
 /**
- * The most parts that may be requested but not yet on disk. This allows for the parts in transit, plus the parts of one
- * chunk that is being written.
+ * The most parts that may be requested but not yet on disk. This allows for the parts in transit, plus the
+ * parts of one chunk that is being written.
  */
 const MAX_AHEAD = MAX_PARTS + PARTS_PER_CHUNK;
 
@@ -63,7 +66,9 @@ export function slicePart(chunk: Uint8Array, part: number, chunkBytes: number): 
   return chunk.subarray(from, from + bytes);
 }
 
-/** Requests the parts of one snapshot and joins them to chunks. Parts arrive in the order of their requests. */
+/**
+ * Requests the parts of one snapshot and joins them to chunks. Parts arrive in the order of their requests.
+ */
 export class PartAssembler {
   readonly #count: number;
   readonly #window = new TransferWindow();
@@ -89,8 +94,8 @@ export class PartAssembler {
   }
 
   /**
-   * Adds a received part. Ignores it and returns false if it is not the next part expected, such as a late response to
-   * an earlier attempt.
+   * Adds a received part. Ignores it and returns false if it is not the next part expected, such as a late
+   * response to an earlier attempt.
    */
   receive(part: number, bytes: Uint8Array, now: Millis): boolean {
     const requestedAt = part === this.#next ? this.#requestedAt.shift() : undefined;

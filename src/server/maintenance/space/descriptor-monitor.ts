@@ -1,6 +1,7 @@
 /**
- * Keeps the connections of clients within the process's limit of open files, so that the node can always open its own
- * files and links. The limit is read once a second, because `prlimit` can change it while the node runs.
+ * Keeps the connections of clients within the process's limit of open files, so that the node can always open
+ * its own files and links. The limit is read once a second, because `prlimit` can change it while the node
+ * runs.
  */
 import type { Cancel } from '../../../base/clock.ts';
 import type { PortLimits } from '../../runtime/host/listening.ts';
@@ -9,8 +10,9 @@ import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import { POLL_INTERVAL_MS } from './disk-monitor.ts';
 
 /**
- * The descriptors that clients never get: 128 for the peer port, 32 for the metrics port, and the rest for links, files
- * and Node.js itself. LevelDB needs only a few, because it maps its tables into memory and closes them.
+ * The descriptors that clients never get: 128 for the peer port, 32 for the metrics port, and the rest for
+ * links, files and Node.js itself. LevelDB needs only a few, because it maps its tables into memory and
+ * closes them.
  */
 const RESERVED_DESCRIPTORS = 256;
 /** The client port keeps this many descriptors, however low the limit is. */

@@ -1,4 +1,7 @@
-/** Forecasts the free disk space as the alert QuorateDiskFilling does, with a least-squares line through six hours. */
+/**
+ * Forecasts the free disk space as the alert QuorateDiskFilling does, with a least-squares line through six
+ * hours.
+ */
 import type { Millis } from '../../../base/clock.ts';
 
 export const FORECAST_WINDOW_MS = 6 * 3_600_000;

@@ -20,8 +20,9 @@ import type { PressureTracker } from './pressure-tracker.ts';
 
 export const POLL_INTERVAL_MS = 1_000;
 /**
- * The node stops after this many consecutive checks have found its disk nearly full. It stops only if the other nodes
- * have space and form a majority. Their disks often fill up at the same time, so the delay lets them report that first.
+ * The node stops after this many consecutive checks have found its disk nearly full. It stops only if the
+ * other nodes have space and form a majority. Their disks often fill up at the same time, so the delay lets
+ * them report that first.
  */
 const POLLS_BEFORE_STOPPING = 3;
 const MIB = 1_024 * 1_024;
@@ -32,7 +33,9 @@ type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostCl
 
 export interface DiskMonitorDeps {
   post(event: LoopEvent): void;
-  /** Returns the object that tracks which nodes are low on space; null until this node has joined its cluster. */
+  /**
+   * Returns the object that tracks which nodes are low on space; null until this node has joined its cluster.
+   */
   shortages(): Pick<PressureTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
   fail(error: QuorateError): void;
 }
@@ -76,7 +79,8 @@ export class DiskMonitor {
   }
 
   /**
-   * Describes the free disk space that the node needs before it can start; null if the node is not waiting for space.
+   * Describes the free disk space that the node needs before it can start; null if the node is not waiting
+   * for space.
    */
   get waitingFor(): string | null {
     return this.#onEnoughSpace === null ? null : `it needs ${this.#spaceNeededMessage}`;
@@ -87,8 +91,8 @@ export class DiskMonitor {
   }
 
   /**
-   * Makes the first check. Returns false if there is too little space to start; `onEnoughSpace` is called when there is
-   * enough.
+   * Makes the first check. Returns false if there is too little space to start; `onEnoughSpace` is called
+   * when there is enough.
    */
   async checkSpaceToStart(onEnoughSpace: () => void): Promise<boolean> {
     const { diskReserveBytes } = this.#settings;

@@ -7,7 +7,8 @@
  *   1/4   a node needs this much to start
  *   1/8   below this level the node stops, if the others form a majority without it
  *
- * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
+ * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every
+ * second.
  */
 import { LOW_SPACE_CLEAR_FACTOR } from '../../../wire/node-defaults.ts';
 
@@ -21,20 +22,20 @@ export function isDiskLow(leftBytes: number, reserveBytes: number, wasLow: boole
 }
 
 /**
- * Returns the free disk space that a node needs to start. The node needs space to rewrite part of its log when it opens
- * it, and to store the entries that it missed while it was down.
+ * Returns the free disk space that a node needs to start. The node needs space to rewrite part of its log
+ * when it opens it, and to store the entries that it missed while it was down.
  */
 export function minFreeBytesToStart(reserveBytes: number): number {
   return reserveBytes * START_SHARE;
 }
 
 /**
- * Returns the most bytes that a snapshot may use. `freesBytes` is what the node can delete once the snapshot exists,
- * and `leftBytes` is the free space, or null if unknown.
+ * Returns the most bytes that a snapshot may use. `freesBytes` is what the node can delete once the snapshot
+ * exists, and `leftBytes` is the free space, or null if unknown.
  *
- * Normally a snapshot must leave half of the disk reserve free. A snapshot that frees more than it uses has a higher
- * limit: all free space except 1/8 of the reserve, or half of the free space, whichever is more. Without this
- * exception, a full disk would stay full after all keys were deleted.
+ * Normally a snapshot must leave half of the disk reserve free. A snapshot that frees more than it uses has a
+ * higher limit: all free space except 1/8 of the reserve, or half of the free space, whichever is more.
+ * Without this exception, a full disk would stay full after all keys were deleted.
  */
 export function maxSnapshotBytes(freesBytes: number, leftBytes: number | null, reserveBytes: number): number {
   if (leftBytes === null) return Number.POSITIVE_INFINITY;
@@ -43,8 +44,8 @@ export function maxSnapshotBytes(freesBytes: number, leftBytes: number | null, r
 }
 
 /**
- * Whether so little disk space is free that the node should stop. Stopping leaves the remaining space to other processes
- * and to the node's next start.
+ * Whether so little disk space is free that the node should stop. Stopping leaves the remaining space to
+ * other processes and to the node's next start.
  */
 export function isNearlyFull(leftBytes: number, reserveBytes: number): boolean {
   return leftBytes < reserveBytes * STOP_SHARE;

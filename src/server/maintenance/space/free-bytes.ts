@@ -2,8 +2,8 @@ import { statfs } from 'node:fs';
 import path from 'node:path';
 
 /**
- * Reports the disk space that this user can use in a directory, or null if it is unknown. If the directory does not exist
- * yet, its parent is used.
+ * Reports the disk space that this user can use in a directory, or null if it is unknown. If the directory
+ * does not exist yet, its parent is used.
  */
 export function freeDiskBytes(dir: string, done: (bytes: number | null) => void): void {
   statfs(dir, (error, disk) => {

@@ -1,6 +1,7 @@
 /**
- * Measures how full the heap of this process is. Half of the used heap may be garbage, so the measure is the size that
- * survived the last full garbage collection. The caller can request a full collection, which V8 runs incrementally.
+ * Measures how full the heap of this process is. Half of the used heap may be garbage, so the measure is the
+ * size that survived the last full garbage collection. The caller can request a full collection, which V8
+ * runs incrementally.
  */
 import { totalmem } from 'node:os';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
@@ -9,20 +10,25 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
 
 /**
- * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not sufficient,
- * because V8 ignores container limits below 512 MiB.
+ * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not
+ * sufficient, because V8 ignores container limits below 512 MiB.
  */
 const HEAP_SHARE = 1 / 2;
 /**
- * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot use it.
+ * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot
+ * use it.
  */
 const YOUNG_BYTES = 48 * 1_024 * 1_024;
 /**
- * The most bytes that one minor garbage collection moves to V8's old generation. The heap limit leaves this much free.
- * With less room, V8 stops the process for each whole full collection, which took over 100 ms with a 64 MiB heap.
+ * The most bytes that one minor garbage collection moves to V8's old generation. The heap limit leaves this
+ * much free. With less room, V8 stops the process for each whole full collection, which took over 100 ms with
+ * a 64 MiB heap.
  */
 const MAX_PROMOTED_BYTES = YOUNG_BYTES / 3;
-/** V8 flags that set when incremental marking starts, in percent of the space left until the next full collection. */
+/**
+ * V8 flags that set when incremental marking starts, in percent of the space left until the next full
+ * collection.
+ */
 const TRIGGERS = ['--incremental-marking-soft-trigger', '--incremental-marking-hard-trigger'];
 const IMMEDIATE_TRIGGER = 1;
 const DEFAULT_TRIGGER = 0;
@@ -33,7 +39,10 @@ export class V8HeapMeter implements HeapMeter {
     const kinds = list.getEntries().map(gcKindOf);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#onMajorGc();
   });
-  /** On Node.js 24, a quiet node may run for long without a full collection. Until then, the size at the start counts. */
+  /**
+   * On Node.js 24, a quiet node may run for long without a full collection. Until then, the size at the start
+   * counts.
+   */
   #survived: FullGcStats = { bytes: this.usedBytes(), collections: 0 };
   #isGcRequested = false;
 
@@ -72,9 +81,9 @@ export class V8HeapMeter implements HeapMeter {
 }
 
 /**
- * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations together, and
- * the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is dangerous for small heaps,
- * so a `--max-old-space-size` in `flags` is read directly. The last one counts.
+ * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
+ * together, and the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is
+ * dangerous for small heaps, so a `--max-old-space-size` in `flags` is read directly. The last one counts.
  */
 export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/gu)].at(-1)?.[1];
@@ -86,7 +95,10 @@ function setMarkingTriggers(percent: number): void {
   for (const trigger of TRIGGERS) setFlagsFromString(`${trigger}=${percent}`);
 }
 
-/** Returns the kind of garbage collection in a performance entry. The entry's TypeScript type lacks that field. */
+/**
+ * Returns the kind of garbage collection in a performance entry. The entry's TypeScript type lacks that
+ * field.
+ */
 function gcKindOf(entry: object): unknown {
   const detail = 'detail' in entry ? entry.detail : null;
   return typeof detail === 'object' && detail !== null && 'kind' in detail ? detail.kind : null;

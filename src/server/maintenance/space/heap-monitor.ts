@@ -1,7 +1,7 @@
 /**
- * Watches the heap of a node. A node whose memory is nearly full of keys reports memory pressure, like a node whose disk is
- * full. The leader then rejects writes that increase the amount of data, before a node runs out of memory
- * (pressure-tracker.ts).
+ * Watches the heap of a node. A node whose memory is nearly full of keys reports memory pressure, like a node
+ * whose disk is full. The leader then rejects writes that increase the amount of data, before a node runs out
+ * of memory (pressure-tracker.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
  *                                              no longer   short            V8 terminates the process
@@ -17,14 +17,14 @@ import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;
 /**
- * The interval between heap checks while heap usage is close to the level at which the node reports memory pressure. The
- * interval is very short, because writes could quickly use up the rest of a small heap.
+ * The interval between heap checks while heap usage is close to the level at which the node reports memory
+ * pressure. The interval is very short, because writes could quickly use up the rest of a small heap.
  */
 const FAST_POLL_INTERVAL_MS = 25;
 /**
- * While memory is low, the node requests a full garbage collection after this many heap checks, to learn whether
- * deleted keys have freed memory. The interval is long because a collection slows the node down. All nodes store the
- * same keys, so they would all be slow together.
+ * While memory is low, the node requests a full garbage collection after this many heap checks, to learn
+ * whether deleted keys have freed memory. The interval is long because a collection slows the node down. All
+ * nodes store the same keys, so they would all be slow together.
  */
 const POLLS_BETWEEN_COLLECTIONS = 40;
 const POLLS_PER_REPORT = 4;
@@ -47,8 +47,8 @@ export class HeapMonitor {
   readonly #post: (event: LoopEvent) => void;
   #isLow = false;
   /**
-   * While a requested full garbage collection is pending: the number of full collections that had run before the
-   * request. Otherwise null.
+   * While a requested full garbage collection is pending: the number of full collections that had run before
+   * the request. Otherwise null.
    */
   #awaitedSince: number | null = null;
   #pollsSinceCollection = 0;

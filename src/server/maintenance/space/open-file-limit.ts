@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { isOutOfDescriptors } from '../../../storage/index.ts';
 
 /**
- * Returns how many files and sockets this process may have open; null if the system does not say. Returns `exhausted`
- * if no descriptor is left to find that out.
+ * Returns how many files and sockets this process may have open; null if the system does not say. Returns
+ * `exhausted` if no descriptor is left to find that out.
  */
 export function maxOpenFiles(): number | 'exhausted' | null {
   if (process.platform !== 'linux') return limitFromProcessReport();

@@ -1,13 +1,14 @@
 /**
- * Tracks which nodes are low on disk space or memory. A node under pressure notifies all other nodes repeatedly, and
- * once more when the pressure clears. So a new leader knows of all resource pressure without asking.
+ * Tracks which nodes are low on disk space or memory. A node under pressure notifies all other nodes
+ * repeatedly, and once more when the pressure clears. So a new leader knows of all resource pressure without
+ * asking.
  *
  *   no majority has enough space   the leader rejects writes that grow the store, before they enter the log
  *   only the leader is low         the leader transfers leadership to a voter that has enough
  *
- * A disconnected voter's last report stays valid for `VOTER_UNAVAILABLE_AFTER_MS`. After that, the voter counts as unable to store
- * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
- * delete could be committed.
+ * A disconnected voter's last report stays valid for `VOTER_UNAVAILABLE_AFTER_MS`. After that, the voter
+ * counts as unable to store anything. Otherwise writes could fill the disk of a node that the remaining
+ * majority needs, and then not even a delete could be committed.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
@@ -32,18 +33,19 @@ import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**
- * How often the decision to reject writes or transfer leadership is reviewed while a node is low on space. It matches
- * the interval of the disk checks.
+ * How often the decision to reject writes or transfer leadership is reviewed while a node is low on space. It
+ * matches the interval of the disk checks.
  */
 const REVIEW_INTERVAL_MS = 1_000;
 /**
- * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a restart. The
- * writes accepted during the delay fit into the space that each node keeps free (`diskReserveBytes`).
+ * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a
+ * restart. The writes accepted during the delay fit into the space that each node keeps free
+ * (`diskReserveBytes`).
  */
 export const VOTER_UNAVAILABLE_AFTER_MS = 10_000;
 /**
- * The shortest interval between two attempts to transfer leadership for lack of space. It is long because writes wait
- * during each attempt, and a failed attempt is likely to fail again.
+ * The shortest interval between two attempts to transfer leadership for lack of space. It is long because
+ * writes wait during each attempt, and a failed attempt is likely to fail again.
  */
 export const TRANSFER_RETRY_INTERVAL_MS = 10_000;
 /**
@@ -52,8 +54,9 @@ export const TRANSFER_RETRY_INTERVAL_MS = 10_000;
  */
 const TRANSFER_REF = 1;
 /**
- * A full store accepts one more lease per this many bytes of `clientMemoryBytes`, which by default is at most the heap
- * limit. A lease takes about 700 bytes, so these leases fit into the quarter of the heap that is still free.
+ * A full store accepts one more lease per this many bytes of `clientMemoryBytes`, which by default is at most
+ * the heap limit. A lease takes about 700 bytes, so these leases fit into the quarter of the heap that is
+ * still free.
  */
 const CLIENT_MEMORY_BYTES_PER_LEASE = 5 * 1_024;
 
@@ -127,8 +130,8 @@ export class PressureTracker {
   }
 
   /**
-   * The reason why this node, as leader, would reject writes that increase the amount of data; null if it would accept
-   * them.
+   * The reason why this node, as leader, would reject writes that increase the amount of data; null if it
+   * would accept them.
    */
   get rejection(): string | null {
     return this.#rejection;
@@ -188,7 +191,10 @@ export class PressureTracker {
     };
   }
 
-  /** Excludes queue keys: by changing a worker's version, an increment could disguise a new take as a duplicate. */
+  /**
+   * Excludes queue keys: by changing a worker's version, an increment could disguise a new take as a
+   * duplicate.
+   */
   readonly #keyExists = (key: Bytes): boolean =>
     this.#machine.hasKey(key) && parseQueueKey(keyToLatin1(key)) === null;
 
@@ -218,8 +224,8 @@ export class PressureTracker {
   }
 
   /**
-   * Forgets the pressure reports of removed members and of peers that have reconnected. A reconnected peer may have
-   * restarted with a larger disk, and reports again if it is still short.
+   * Forgets the pressure reports of removed members and of peers that have reconnected. A reconnected peer
+   * may have restarted with a larger disk, and reports again if it is still short.
    */
   #dropStaleReports(): void {
     const members = membersOf(this.#raft.membership);
@@ -257,9 +263,10 @@ export class PressureTracker {
 }
 
 /**
- * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that keeps
- * the size of a record, such as an increment, counts only if its key is missing. Operations on leases, sessions and
- * fenced prefixes do not count, because these are small and have their own limits. So do takes (`restrictQueueTake`).
+ * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that
+ * keeps the size of a record, such as an increment, counts only if its key is missing. Operations on leases,
+ * sessions and fenced prefixes do not count, because these are small and have their own limits. So do takes
+ * (`restrictQueueTake`).
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
   if (operation.type === 'importBatch') return operation.records.length > 0;

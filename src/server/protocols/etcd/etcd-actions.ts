@@ -1,6 +1,6 @@
 /**
- * The administrative operations of the etcd API: access, members, leadership transfer and snapshots. They need the same
- * permissions, and write the same audit records, as the HTTP routes.
+ * The administrative operations of the etcd API: access, members, leadership transfer and snapshots. They
+ * need the same permissions, and write the same audit records, as the HTTP routes.
  */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';

@@ -11,7 +11,10 @@ export function etcdMemberId(name: string, numbering: MemberNumberInputs): bigin
   return BigInt(`0x${memberNumberOf(name, numbering)}`);
 }
 
-/** Returns the members, and those that were added and have not joined. As in etcd, they are sorted by their ids. */
+/**
+ * Returns the members, and those that were added and have not joined. As in etcd, they are sorted by their
+ * ids.
+ */
 export function etcdMembers(status: Members, scheme: 'http' | 'https'): readonly EtcdMember[] {
   const { members, invited, registrations } = status;
   const urlsOf = (address: string): readonly string[] => (address === '' ? [] : [`${scheme}://${address}`]);

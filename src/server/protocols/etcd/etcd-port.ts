@@ -91,8 +91,9 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   /**
-   * Follows the state of the node. Call it at the end of each turn, and when the runtime has stopped. The port opens when
-   * the node is ready, or has waited in vain for a leader: it then serves serializable reads and its status.
+   * Follows the state of the node. Call it at the end of each turn, and when the runtime has stopped. The
+   * port opens when the node is ready, or has waited in vain for a leader: it then serves serializable reads
+   * and its status.
    */
   followNode(): void {
     const leader = this.#deps.leaderState();

@@ -1,7 +1,8 @@
 /**
- * Holds the new gRPC connections of a node that is not ready, without responding to them. A client sends calls only over a
- * connection whose server has responded, so it uses the other nodes meanwhile. If the connection were closed instead,
- * the client would wait for up to two minutes before it tried this node again.
+ * Holds the new gRPC connections of a node that is not ready, without responding to them. A client sends
+ * calls only over a connection whose server has responded, so it uses the other nodes meanwhile. If the
+ * connection were closed instead, the client would wait for up to two minutes before it tried this node
+ * again.
  */
 import type { Socket } from 'node:net';
 

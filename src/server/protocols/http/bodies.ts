@@ -1,8 +1,8 @@
 /**
- * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
- * memory, and thousands of pages may be requested concurrently. So a body is encoded in pieces, each after the previous
- * piece was flushed. The pieces run in the scheduler's lane `io`, so that other requests and heartbeats are handled in
- * between. Large request bodies are read piece by piece in the same lane.
+ * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON
+ * as in memory, and thousands of pages may be requested concurrently. So a body is encoded in pieces, each
+ * after the previous piece was flushed. The pieces run in the scheduler's lane `io`, so that other requests
+ * and heartbeats are handled in between. Large request bodies are read piece by piece in the same lane.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
@@ -61,7 +61,8 @@ export class HttpBodies {
   }
 
   /**
-   * Counts a finished response against the client memory limit while its bytes are still in the socket's send buffer.
+   * Counts a finished response against the client memory limit while its bytes are still in the socket's send
+   * buffer.
    */
   trackUnsent(response: ServerResponse, principal: Principal): void {
     const bytes = response.socket?.writableLength ?? 0;
@@ -116,8 +117,8 @@ export class HttpBodies {
 const INITIAL_BUFFER_BYTES = 4 * 1024;
 
 /**
- * Reads the body of a request. Rejects with REQUEST_TOO_LARGE if it exceeds `maxBytes`. Until the body is complete, its
- * buffer counts against the client memory limit.
+ * Reads the body of a request. Rejects with REQUEST_TOO_LARGE if it exceeds `maxBytes`. Until the body is
+ * complete, its buffer counts against the client memory limit.
  */
 export async function readBody(
   request: IncomingMessage,
@@ -126,7 +127,8 @@ export async function readBody(
 ): Promise<Buffer> {
   const { memory } = bodies;
   const reservation = memory.open(principal, () => request.destroy(), 'requests');
-  // Copy into one growing buffer instead of keeping a list of chunks: a client may send its body in tiny chunks.
+  // Copy into one growing buffer instead of keeping a list of chunks: a client may send its body in tiny
+  // chunks.
   let body: Buffer = Buffer.allocUnsafeSlow(INITIAL_BUFFER_BYTES);
   let bytes = 0;
   try {
@@ -134,8 +136,8 @@ export async function readBody(
       const piece = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       bytes += piece.length;
       if (bytes > maxBytes) break;
-      // Yield to other work before copying more of a large body. Copying hundreds of bodies at once would block
-      // heartbeats long enough to cause an election.
+      // Yield to other work before copying more of a large body. Copying hundreds of bodies at once would
+      // block heartbeats long enough to cause an election.
       if (bytes > INITIAL_BUFFER_BYTES) await bodies.waitForTurn(principal);
       if (bytes > body.length) body = growBuffer(body, Math.max(bytes, 2 * body.length));
       piece.copy(body, bytes - piece.length);

@@ -18,8 +18,8 @@ const FILES: Readonly<Record<string, { readonly name: string; readonly type: str
 export const CONSOLE_PATHS = Object.keys(FILES);
 
 /**
- * The content of each file by its path; null if the file is not built. The files are read when this module loads,
- * because the package may be replaced or removed while the node runs.
+ * The content of each file by its path; null if the file is not built. The files are read when this module
+ * loads, because the package may be replaced or removed while the node runs.
  */
 const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, readConsoleFile(name)]));
 
@@ -32,8 +32,8 @@ function readConsoleFile(name: string): Buffer | null {
 }
 
 /**
- * The Content-Security-Policy of the console. Scripts and styles must come from this node, and strings cannot be
- * injected as code. The page may connect to any address, because members can be anywhere and can change.
+ * The Content-Security-Policy of the console. Scripts and styles must come from this node, and strings cannot
+ * be injected as code. The page may connect to any address, because members can be anywhere and can change.
  */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
@@ -48,8 +48,8 @@ const CONTENT_SECURITY_POLICY = [
 ].join('; ');
 
 /**
- * Returns true if the request is for a file of the console. For `/` this requires `Accept: text/html`, which browsers
- * send; curl gets the list of paths instead.
+ * Returns true if the request is for a file of the console. For `/` this requires `Accept: text/html`, which
+ * browsers send; curl gets the list of paths instead.
  */
 export function isConsoleRequest({ headers }: IncomingMessage, path: string): boolean {
   return path === '/' ? headers.accept?.includes('text/html') === true : FILES[path] !== undefined;

@@ -64,7 +64,9 @@ export async function serveKey({ response, url, admin, caller, bodies }: HttpExc
   else sendBody(response, content.type, content.body, account);
 }
 
-/** Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it. */
+/**
+ * Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it.
+ */
 export async function handleKeyRequest(
   { method, url, body }: KeyRequest,
   client: KvClient,
@@ -102,8 +104,9 @@ export async function handleKeyRequest(
 }
 
 /**
- * Rejects requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
- * would make a conditional write unconditional, or overwrite a value with a fragment (`curl -C`).
+ * Rejects requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring
+ * these headers would make a conditional write unconditional, or overwrite a value with a fragment
+ * (`curl -C`).
  */
 function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {
@@ -150,8 +153,8 @@ async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
 }
 
 /**
- * Returns the key range of a scan: the keys with `prefix` that follow the key `after`, or precede it in a reverse scan.
- * A client passes the `resume` key of the previous page as `after`.
+ * Returns the key range of a scan: the keys with `prefix` that follow the key `after`, or precede it in a
+ * reverse scan. A client passes the `resume` key of the previous page as `after`.
  */
 function scanRangeOf(url: HttpTarget, reverse: boolean): KeyRange {
   const range = prefixRange(url.paramBytes('prefix') ?? new Uint8Array(0));
@@ -165,7 +168,8 @@ function scanRangeOf(url: HttpTarget, reverse: boolean): KeyRange {
 }
 
 /**
- * Returns true if the key sorts before the end of a range. An empty or null `end` means that there is no upper bound.
+ * Returns true if the key sorts before the end of a range. An empty or null `end` means that there is no
+ * upper bound.
  */
 function isBeforeRangeEnd(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
@@ -183,11 +187,15 @@ function readResponseHeaders({
 
 interface ReadOutcome {
   readonly response: LocalReadResponse;
-  /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
+  /**
+   * The revision that was read: `atRevision` if the request has that parameter, otherwise the current
+   * revision.
+   */
   readonly revision: number;
   readonly result: GetResult | ScanResult;
   /**
-   * The key after which the next page of the scan begins. Set only for scans with `atRevision` or a revision filter.
+   * The key after which the next page of the scan begins. Set only for scans with `atRevision` or a revision
+   * filter.
    */
   readonly resume: Bytes | null;
 }

@@ -1,4 +1,6 @@
-/** The health checks. `/livez`, `/readyz` and `/health` have the checks, parameters and responses of etcd 3.5. */
+/**
+ * The health checks. `/livez`, `/readyz` and `/health` have the checks, parameters and responses of etcd 3.5.
+ */
 import type { ServerResponse } from 'node:http';
 
 import { parseQuery } from '../../../admin/params.ts';

@@ -5,8 +5,8 @@ import type { Bytes, KvRecord } from '../../../kv/contract/operation-and-query-t
 import type { ResponseBody } from './bodies.ts';
 
 /**
- * How many bytes of a value are encoded as JSON at a time. The number is small because a control character becomes six
- * bytes. It is a multiple of 3 so that base64 parts can be concatenated.
+ * How many bytes of a value are encoded as JSON at a time. The number is small because a control character
+ * becomes six bytes. It is a multiple of 3 so that base64 parts can be concatenated.
  */
 const PART_BYTES = 12 * 1024;
 /** The size of each piece when a value is sent as raw bytes. */

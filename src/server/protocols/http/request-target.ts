@@ -1,13 +1,16 @@
 /**
- * Parses the path and parameters of a request without normalizing them. `URL` would treat `..`, `%2e%2e` and `\` in a
- * key as path navigation, so a request for the key `a/../b` would write `b`.
+ * Parses the path and parameters of a request without normalizing them. `URL` would treat `..`, `%2e%2e` and
+ * `\` in a key as path navigation, so a request for the key `a/../b` would write `b`.
  */
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 
 const ESCAPE = /%([0-9a-f]{2})/giu;
 const BROKEN_ESCAPE = /%(?![0-9a-f]{2})/iu;
-/** Matches the scheme and host of a request target in absolute form, which proxies use (RFC 9112, section 3.2.2). */
+/**
+ * Matches the scheme and host of a request target in absolute form, which proxies use (RFC 9112, section
+ * 3.2.2).
+ */
 const ORIGIN = /^https?:\/\/[^/?]*/iu;
 
 export class HttpTarget {
@@ -42,7 +45,8 @@ export function percentDecode(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
     throw invalidArgumentError('invalid percent-encoding in the URL');
   }
-  // latin1 maps each character to one byte. That is safe, because Node.js rejects URLs with non-ASCII characters.
+  // latin1 maps each character to one byte. That is safe, because Node.js rejects URLs with non-ASCII
+  // characters.
   return Buffer.from(text.replaceAll(ESCAPE, decodeEscape), 'latin1');
 }
 

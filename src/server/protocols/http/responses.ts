@@ -35,7 +35,10 @@ export function sendBody(
   else bodies.send(response, body, principal);
 }
 
-/** Responds to a browser's CORS preflight request. Allows the page to send GET requests with an `authorization` header. */
+/**
+ * Responds to a browser's CORS preflight request. Allows the page to send GET requests with an
+ * `authorization` header.
+ */
 export function sendPreflightResponse(response: ServerResponse, page: 'console' | 'other'): void {
   response.writeHead(204, {
     'access-control-allow-methods': 'GET',

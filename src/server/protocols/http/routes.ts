@@ -1,6 +1,6 @@
 /**
- * Finds the row of an HTTP request in the table of routes (src/admin), and calls its handler. The listener has already
- * checked the login and the headers `Origin` and `Host`.
+ * Finds the row of an HTTP request in the table of routes (src/admin), and calls its handler. The listener
+ * has already checked the login and the headers `Origin` and `Host`.
  */
 import type { ServerResponse } from 'node:http';
 
@@ -66,7 +66,10 @@ export async function serveHttp(
   parts.bodies.trackUnsent(response, parts.caller.principal);
 }
 
-/** Serves a request on the metrics port. All its clients share one principal, and so one share of the node's time. */
+/**
+ * Serves a request on the metrics port. All its clients share one principal, and so one share of the node's
+ * time.
+ */
 export function serveMetricsPort(
   response: ServerResponse,
   parts: Pick<HttpExchange, 'admin' | 'bodies'>,
@@ -94,7 +97,8 @@ async function dispatch(exchange: HttpExchange): Promise<void> {
   const { response, url, admin } = exchange;
   const { method = '', headers } = response.req;
   const names = routesAt(url.path);
-  // Allow the calling web page to read the response (CORS). The listener has already checked the page's origin.
+  // Allow the calling web page to read the response (CORS). The listener has already checked the page's
+  // origin.
   if (headers.origin !== undefined) response.setHeader('access-control-allow-origin', headers.origin);
   if (headers.origin !== undefined && method === 'OPTIONS') {
     const isConsole =
@@ -154,10 +158,10 @@ function servePage({ response, url: { path } }: HttpExchange): void {
 }
 
 /**
- * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to any
- * address. A custom header, however, needs the node's permission in a CORS preflight, and the node grants it only to
- * the consoles of its members. Checking the browser's own headers is not enough: browsers omit `Origin` for a GET, and omit
- * `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
+ * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to
+ * any address. A custom header, however, needs the node's permission in a CORS preflight, and the node grants
+ * it only to the consoles of its members. Checking the browser's own headers is not enough: browsers omit
+ * `Origin` for a GET, and omit `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
  */
 function sendHeaderMissing(response: ServerResponse): void {
   const message = `this request requires the header "${ADMIN_REQUEST_HEADER}: 1" for CSRF protection (curl -H '${ADMIN_REQUEST_HEADER}: 1')`;

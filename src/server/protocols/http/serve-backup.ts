@@ -1,7 +1,7 @@
 /**
- * `GET /v1/snapshot`: sends a point-in-time snapshot that contains every write that was acknowledged before the
- * request. The node first writes the snapshot to its disk, in steps between other work, and then sends it as fast as
- * the client reads.
+ * `GET /v1/snapshot`: sends a point-in-time snapshot that contains every write that was acknowledged before
+ * the request. The node first writes the snapshot to its disk, in steps between other work, and then sends it
+ * as fast as the client reads.
  */
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -13,8 +13,8 @@ import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import type { HttpExchange } from './exchange.ts';
 
 /**
- * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this interval, to show
- * a client that has asked for it that the request is still in progress.
+ * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this
+ * interval, to show a client that has asked for it that the request is still in progress.
  */
 const KEEP_ALIVE_MS = 1_000;
 

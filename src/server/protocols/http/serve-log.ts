@@ -1,7 +1,7 @@
 /**
- * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (archive/log-page.ts). The node
- * first confirms with the leader that it has every acknowledged write. So an empty page proves that nothing was
- * written, and a node that is partitioned fails instead of sending stale data.
+ * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (archive/log-page.ts).
+ * The node first confirms with the leader that it has every acknowledged write. So an empty page proves that
+ * nothing was written, and a node that is partitioned fails instead of sending stale data.
  */
 
 import { parseQuery } from '../../../admin/params.ts';
@@ -30,7 +30,10 @@ export interface PageSizes {
 
 const SIZES: PageSizes = { pageBytes: 4 * 1024 * 1024, pieceBytes: 128 * 1024 };
 
-/** The principal whose reading of the log was last audited, for each connection. A job asks four times a second. */
+/**
+ * The principal whose reading of the log was last audited, for each connection. A job asks four times a
+ * second.
+ */
 const auditedReaders = new WeakMap<object, Principal>();
 
 export async function serveLog(exchange: HttpExchange): Promise<void> {
@@ -84,7 +87,10 @@ export interface PageRequest extends PageSizes {
   readonly timeoutMs: number;
 }
 
-/** Reads a page. `beforePiece` gets the bytes that were read so far, and resolves when the next piece may be read. */
+/**
+ * Reads a page. `beforePiece` gets the bytes that were read so far, and resolves when the next piece may be
+ * read.
+ */
 export async function readLogPage(
   node: LogSource,
   { after: index, timeoutMs, pageBytes, pieceBytes }: PageRequest,

@@ -1,7 +1,7 @@
 /**
- * Decodes the WebSocket frames of clients and passes their messages to the node's event loop. The work is charged to
- * the scheduler's lane `io`; its cost is estimated from the messages and not from the frame size. Frames beyond the
- * budget wait for a later turn, and their sockets are paused meanwhile.
+ * Decodes the WebSocket frames of clients and passes their messages to the node's event loop. The work is
+ * charged to the scheduler's lane `io`; its cost is estimated from the messages and not from the frame size.
+ * Frames beyond the budget wait for a later turn, and their sockets are paused meanwhile.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { FrameLimits } from '../../../wire/frames/decoding.ts';
@@ -19,7 +19,10 @@ export interface FrameSource {
   readonly principal: Principal;
   receive(messages: readonly ReceivedMessage[]): void;
   reject(reason: string): void;
-  /** Reports how many received bytes wait to be decoded. The socket must stay paused until this is called with 0. */
+  /**
+   * Reports how many received bytes wait to be decoded. The socket must stay paused until this is called
+   * with 0.
+   */
   setBacklogBytes(bytes: number): void;
 }
 

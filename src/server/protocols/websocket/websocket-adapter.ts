@@ -1,6 +1,7 @@
 /**
- * The adapter for Quorate's own protocol. It decodes the frames of a WebSocket into requests, and sends the responses
- * of one event-loop turn as one frame. It stops reading from a client that does not read its responses.
+ * The adapter for Quorate's own protocol. It decodes the frames of a WebSocket into requests, and sends the
+ * responses of one event-loop turn as one frame. It stops reading from a client that does not read its
+ * responses.
  */
 import {
   type ApiConnection,
@@ -30,7 +31,10 @@ const WAITING_FRAME_BYTES = 512;
 const CLOSE_GOING_AWAY = 1001;
 const CLOSE_POLICY = 1008;
 
-/** Serves a client until its socket closes. If the node does not serve, the client is told why and disconnected. */
+/**
+ * Serves a client until its socket closes. If the node does not serve, the client is told why and
+ * disconnected.
+ */
 export function serveWebSocket(
   socket: FrameSocket,
   client: ClientInfo,
@@ -41,7 +45,8 @@ export function serveWebSocket(
     new WebSocketAdapter(socket, client, open, intake).listen();
   } catch (error) {
     if (!QuorateError.is(error)) throw error;
-    // No memory limit counts the data of this connection, and a client has no reason to send more than its hello.
+    // No memory limit counts the data of this connection, and a client has no reason to send more than its
+    // hello.
     socket.on('unfinished', (bytes) => {
       if (bytes > MAX_REJECTED_BYTES) socket.terminate();
     });
@@ -135,7 +140,10 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
     this.#pauseOrResume();
   }
 
-  /** Pauses reading from the socket while the client is slow or has unprocessed frames, and resumes it otherwise. */
+  /**
+   * Pauses reading from the socket while the client is slow or has unprocessed frames, and resumes it
+   * otherwise.
+   */
   #pauseOrResume(): void {
     if (this.#isSlow || this.#waitingBytes > 0) this.#socket.pause();
     else this.#socket.resume();

@@ -1,6 +1,7 @@
 /**
- * Finds out what an archive directory contains. A *range* is a snapshot with the log files that continue it. Files are
- * joined by the positions in them, so neither wrong clocks nor files of other clusters can join what does not belong:
+ * Finds out what an archive directory contains. A *range* is a snapshot with the log files that continue it.
+ * Files are joined by the positions in them, so neither wrong clocks nor files of other clusters can join
+ * what does not belong:
  *
  *   snapshots   A           B                 C
  *   log files   ├──┼──┼──┼──┼──┼──┤    gap    ├──┼──┼─
@@ -128,8 +129,9 @@ export function mayInclude({ last, terms }: SnapshotInfo, position: ArchivePosit
 }
 
 /**
- * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
- * The exception is the oldest file of a history, whose original cluster was deleted with an old snapshot.
+ * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file
+ * is lost. The exception is the oldest file of a history, whose original cluster was deleted with an old
+ * snapshot.
  */
 function findMissingFiles(catalog: ArchiveCatalog): readonly ArchiveCorruption[] {
   const { snapshots, logs, corruption } = catalog;

@@ -1,11 +1,15 @@
-/** Makes the operator choose if a directory has several histories: each may have writes that the others lack. */
+/**
+ * Makes the operator choose if a directory has several histories: each may have writes that the others lack.
+ */
 import path from 'node:path';
 
 import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { findRecoveredCluster } from '../../../wire/names/lineage.ts';
 import { type ArchiveCatalog, type ArchiveRange, findRanges, lineagesOf } from './catalog.ts';
 
-/** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
+/**
+ * Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history.
+ */
 export function chooseHistory(
   dir: string,
   whole: ArchiveCatalog,

@@ -18,12 +18,17 @@ export class LocalArchiveDirectory implements ArchiveDirectory {
     this.path = dir;
   }
 
-  /** Makes `lock` effective for all later jobs in this directory. Jobs that only save snapshots need no lock. */
+  /**
+   * Makes `lock` effective for all later jobs in this directory. Jobs that only save snapshots need no lock.
+   */
   async createLockFile(): Promise<void> {
     await writeFile(this.#pathOf('LOCK'), '', { flag: 'a', mode: 0o600 }).catch(throwIoError);
   }
 
-  /** Rejects with DATA_LOCKED while another job has the directory. The lock is released at the latest when the process exits. */
+  /**
+   * Rejects with DATA_LOCKED while another job has the directory. The lock is released at the latest when the
+   * process exits.
+   */
   async lock(): Promise<AsyncDisposable> {
     const release = await acquireDirectoryLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;

@@ -1,5 +1,6 @@
 /**
- * Copies the committed log of a cluster to an archive directory. Nodes retain only a limited amount of log for it:
+ * Copies the committed log of a cluster to an archive directory. Nodes retain only a limited amount of log
+ * for it:
  *
  *   response of the nodes                                      what the archiver does
  *   one of them: a page that continues the archive             appends it
@@ -27,13 +28,19 @@ import {
 } from './log-page.ts';
 import { type LogFileLimits, LogWriter } from './log-writer.ts';
 
-/** The time from one request to the next while the archive is current. It is the larger part of the archive's lag. */
+/**
+ * The time from one request to the next while the archive is current. It is the larger part of the archive's
+ * lag.
+ */
 const POLL_MS = 250;
 /** A page without entries is stored only this often. It proves that nothing was written until then. */
 const IDLE_PAGE_MS = 1_000;
 /** How long a node may be unresponsive at first. It doubles after each round of all nodes that fails. */
 const FIRST_TIMEOUT_MS = 1_000;
-/** The pause after a failed disk operation, and the first pause between two snapshots that gaps make necessary. */
+/**
+ * The pause after a failed disk operation, and the first pause between two snapshots that gaps make
+ * necessary.
+ */
 const RETRY_MS = 1_000;
 /** The longest pause after such a snapshot has failed. */
 const MAX_RETRY_MS = 60_000;
@@ -65,7 +72,10 @@ export interface LogArchiverOptions {
   readonly maxSnapshotPauseMs: Millis;
   /** Returns the addresses of the nodes, in the order in which they should be asked. */
   findNodes(timeoutMs: Millis): Promise<readonly string[]>;
-  /** Whether a recovered cluster of this cluster is known. `findNodes` and `saveSnapshot` then use only the recovered cluster. */
+  /**
+   * Whether a recovered cluster of this cluster is known. `findNodes` and `saveSnapshot` then use only the
+   * recovered cluster.
+   */
   isReplaced?(clusterId: string): boolean;
   /** Returns the body of `GET /v1/log`. */
   fetchPage(node: string, after: LogIndex, timeoutMs: Millis): Promise<Uint8Array>;
@@ -197,7 +207,10 @@ export class LogArchiver {
     return { ...decoded.page, receivedAtMs: this.#options.timeOfDayMs() };
   }
 
-  /** The first failed round has no effect: an election causes one, and the next round asks the present members. */
+  /**
+   * The first failed round has no effect: an election causes one, and the next round asks the present
+   * members.
+   */
   async #onFailedRound(writer: LogWriter, error: QuorateError): Promise<void> {
     if (this.#failedRounds === 1) return;
     if (GAP_CODES.has(error.code)) await this.#beginAfterSnapshot(writer, error);
@@ -219,8 +232,8 @@ export class LogArchiver {
   }
 
   /**
-   * Saves a snapshot, from which the archive continues. Each one displaces an older one, so the pause between them
-   * doubles until the archive is current.
+   * Saves a snapshot, from which the archive continues. Each one displaces an older one, so the pause between
+   * them doubles until the archive is current.
    */
   async #beginAfterSnapshot(writer: LogWriter, gap: QuorateError | null): Promise<void> {
     if (this.#options.now() < this.#nextSnapshotAt) return;
@@ -251,7 +264,9 @@ export class LogArchiver {
   }
 }
 
-/** Returns the last entry of the newest log file; null if no snapshot could be restored with the log after it. */
+/**
+ * Returns the last entry of the newest log file; null if no snapshot could be restored with the log after it.
+ */
 async function findEndOfArchive(dir: ArchiveDirectory): Promise<ArchivePosition | null> {
   const catalog = await readCatalog(dir, { check: 'summaries' });
   const newest = catalog.logs.at(-1);

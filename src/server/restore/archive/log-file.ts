@@ -1,6 +1,6 @@
 /**
- * The format of a log file. The footer lets a reader learn what a closed file contains without reading its pages, and
- * reveals a file that was truncated between two pages.
+ * The format of a log file. The footer lets a reader learn what a closed file contains without reading its
+ * pages, and reveals a file that was truncated between two pages.
  *
  *   pages            one or more, each continuing the one before (log-page.ts)
  *   summary          `LogSummary` as JSON with a checksum; only in a closed file
@@ -143,7 +143,8 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
   const footer = summary === null ? new Uint8Array(0) : encodeFooter(summary);
   const beginsFooter = Buffer.compare(footer.subarray(0, rest.length), rest) === 0;
   const isWhole = summary !== null && beginsFooter && rest.length === footer.length;
-  // An open file may end in the middle of a page or of its footer, because the job is writing it or was killed.
+  // An open file may end in the middle of a page or of its footer, because the job is writing it or was
+  // killed.
   const isTruncated = beginsFooter || next.type === 'truncated';
   const what = isTruncated ? 'is truncated' : 'failed verification';
   const corruption = isWhole || (isTruncated && !isClosed) ? null : `${what} (at byte ${at})`;

@@ -11,8 +11,9 @@
  *         58   length and CRC-32 of the entries    4, 4
  *         66   entries (wire/log/entry-codec.ts)
  *
- * The header has a checksum of its own, so that a corrupt length is not taken for a page that is still being written.
- * That checksum must cover the same bytes in every version, or another format would look like corruption.
+ * The header has a checksum of its own, so that a corrupt length is not taken for a page that is still being
+ * written. That checksum must cover the same bytes in every version, or another format would look like
+ * corruption.
  */
 import { crc32 } from 'node:zlib';
 
@@ -40,8 +41,8 @@ export interface LogPage {
   readonly after: ArchivePosition;
   readonly entries: readonly Entry[];
   /**
-   * A page is current if the log up to its end has every write that was acknowledged before the page was requested. The
-   * log then reaches at least this revision. null if the page was full before that.
+   * A page is current if the log up to its end has every write that was acknowledged before the page was
+   * requested. The log then reaches at least this revision. null if the page was full before that.
    */
   readonly currentRevision: Revision | null;
   /** When the job received the page, in milliseconds since 1970. A node sends 0. */
@@ -114,7 +115,9 @@ export function snapshotEndPosition({ clusterId, last, terms }: SnapshotManifest
   return { clusterId, ...last, termId: terms.at(-1)?.id ?? 0 };
 }
 
-/** Whether both positions are the same entry of the same history. A term id of 0 is unknown, and matches any. */
+/**
+ * Whether both positions are the same entry of the same history. A term id of 0 is unknown, and matches any.
+ */
 export function isSamePosition(one: ArchivePosition, other: ArchivePosition): boolean {
   const isSameLeader = one.termId === other.termId || one.termId === 0 || other.termId === 0;
   return (

@@ -44,7 +44,9 @@ export class LogWriter {
     this.#newestNameMs = newestNameMs;
   }
 
-  /** Closes the files that an earlier writer has left open. `onCorruption` is told of pages that are dropped. */
+  /**
+   * Closes the files that an earlier writer has left open. `onCorruption` is told of pages that are dropped.
+   */
   static async open(
     dir: ArchiveDirectory,
     limits: LogFileLimits,
@@ -59,7 +61,9 @@ export class LogWriter {
     return new LogWriter(dir, limits, newest === undefined ? 0 : archiveFileTime(newest));
   }
 
-  /** Resolves when the page is durable. It must continue the page before it, unless `closeFile` was called. */
+  /**
+   * Resolves when the page is durable. It must continue the page before it, unless `closeFile` was called.
+   */
   async append(page: LogPage, now: number): Promise<void> {
     const before = this.#file;
     if (before === null) this.#newestNameMs = Math.max(this.#newestNameMs + 1, page.receivedAtMs);
@@ -100,8 +104,8 @@ export class LogWriter {
 }
 
 /**
- * Writes the intact pages of an open file to a closed one. They are written again because after a failed sync the
- * kernel may return data that it will never write to the disk.
+ * Writes the intact pages of an open file to a closed one. They are written again because after a failed sync
+ * the kernel may return data that it will never write to the disk.
  */
 async function closeAbandonedFile(
   dir: ArchiveDirectory,

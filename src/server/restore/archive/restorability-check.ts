@@ -1,7 +1,7 @@
 /**
- * Checks again and again that a directory can restore its newest state: that one snapshot and the log after it are still
- * there. Files are read only if their names, sizes or times have changed, so a disk that silently loses bits is found
- * only by `snapshot verify`.
+ * Checks again and again that a directory can restore its newest state: that one snapshot and the log after
+ * it are still there. Files are read only if their names, sizes or times have changed, so a disk that
+ * silently loses bits is found only by `snapshot verify`.
  */
 import { type ArchiveDirectory, filterFilesByKind } from './archive-directory.ts';
 import { corruptFile, findRanges, readCatalog } from './catalog.ts';

@@ -1,4 +1,7 @@
-/** Rebuilds the state at a revision or a time: loads the newest snapshot before it, and replays the archived log. */
+/**
+ * Rebuilds the state at a revision or a time: loads the newest snapshot before it, and replays the archived
+ * log.
+ */
 import type { Revision, StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
@@ -61,7 +64,10 @@ interface RestorePlan {
   readonly receivedAtMs: number | null;
 }
 
-/** Rejects with INVALID_ARGUMENT if the archive does not have the target, and with CORRUPT if corruption is in the way. */
+/**
+ * Rejects with INVALID_ARGUMENT if the archive does not have the target, and with CORRUPT if corruption is in
+ * the way.
+ */
 export async function loadRestorePoint(
   dir: ArchiveDirectory,
   options: RestorePointOptions,
@@ -124,7 +130,9 @@ async function loadFromCatalog(
   };
 }
 
-/** Returns the latest time of day at which the cluster can have had this cluster time. A page can span hours. */
+/**
+ * Returns the latest time of day at which the cluster can have had this cluster time. A page can span hours.
+ */
 function timeInPage({ entries, receivedAtMs }: LogPage, clusterTimeMs: number): number {
   const last = entries.findLast((entry) => entry.kind === 'command');
   return (
@@ -227,7 +235,10 @@ function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined 
   throw invalidArgumentError('the restore target matches multiple clusters or histories', hint);
 }
 
-/** Returns the last mark before the first one that is later than `timeMs`. So a clock that was set back adds no write. */
+/**
+ * Returns the last mark before the first one that is later than `timeMs`. So a clock that was set back adds
+ * no write.
+ */
 async function findMark(
   dir: ArchiveDirectory,
   range: ArchiveRange,

@@ -16,8 +16,9 @@ export interface ArchiveRetention {
 }
 
 /**
- * Deletes old snapshots until `keep` are left, and then the log files that end before all of those. Only readable files
- * of the same cluster as `newest` are counted or deleted, and none of a history that it does not continue.
+ * Deletes old snapshots until `keep` are left, and then the log files that end before all of those. Only
+ * readable files of the same cluster as `newest` are counted or deleted, and none of a history that it does
+ * not continue.
  */
 export async function deleteOldFiles(
   dir: ArchiveDirectory,
@@ -44,7 +45,9 @@ export async function deleteOldFiles(
   await dir.remove(unneeded.map(({ name }) => name));
 }
 
-/** After a cluster has got an older copy of its data, the archive may have the only copy of the writes since. */
+/**
+ * After a cluster has got an older copy of its data, the archive may have the only copy of the writes since.
+ */
 function withoutForkedHistories(
   catalog: ArchiveCatalog,
   newest: SnapshotInfo,

@@ -1,6 +1,6 @@
 /**
- * The format of a backup: one snapshot and its manifest in one file. A node writes it as the response to a request
- * (serve-backup.ts).
+ * The format of a backup: one snapshot and its manifest in one file. A node writes it as the response to a
+ * request (serve-backup.ts).
  *
  *   offset 0   "quorate snapshot"   16 bytes
  *         16   manifest length      4 bytes, big-endian
@@ -9,8 +9,8 @@
  *              zeros                until the length is a multiple of 512
  *              SHA-256              32 bytes, of everything before it
  *
- * etcd's snapshot files also end with padding and a SHA-256, and `etcdctl snapshot save` checks that the file length
- * fits this layout.
+ * etcd's snapshot files also end with padding and a SHA-256, and `etcdctl snapshot save` checks that the file
+ * length fits this layout.
  */
 import { createHash } from 'node:crypto';
 
@@ -25,7 +25,10 @@ const BLOCK_BYTES = 512;
 
 /** A snapshot's manifest with what only a backup needs. */
 export interface BackupManifest extends SnapshotManifest {
-  /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key expires early. */
+  /**
+   * When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key expires
+   * early.
+   */
   readonly stateAtMs?: number | undefined;
   /** The clusters that this one has replaced. A backup job that restarts does not return to them. */
   readonly originalClusters?: readonly string[];

@@ -8,8 +8,9 @@ import { encodeChunks } from '../../maintenance/snapshots/chunks.ts';
 import { type BackupManifest, encodeBackup } from './backup-file.ts';
 
 /**
- * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice:
- * first to compute the checksums for the manifest at the start of the file, then to yield the chunks.
+ * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is
+ * encoded twice: first to compute the checksums for the manifest at the start of the file, then to yield the
+ * chunks.
  */
 export async function* encodeStateAsBackup(
   machine: StateMachine,

@@ -1,5 +1,6 @@
 /**
- * Replaces the corrupt data of a single-node cluster. All files stay inside the data directory, which may be a mount point.
+ * Replaces the corrupt data of a single-node cluster. All files stay inside the data directory, which may be
+ * a mount point.
  *
  *   1  build the new data in a staging directory, and rename it to `restore.pending/`: the commit point
  *   2  move the old data to `lost/`
@@ -37,9 +38,10 @@ import {
 import { STAGING_PREFIX, syncDirectory } from './staging-directory.ts';
 
 /**
- * Restores into the data directory `options.output`, for one member. Returns `intact` and changes nothing if a node can
- * start from it, and `resumed` after completing an interrupted restore instead. Rejects as `restoreNewCluster` does, with
- * DATA_LOCKED while a node runs, and with INVALID_ARGUMENT if the directory's cluster has other voters.
+ * Restores into the data directory `options.output`, for one member. Returns `intact` and changes nothing if
+ * a node can start from it, and `resumed` after completing an interrupted restore instead. Rejects as
+ * `restoreNewCluster` does, with DATA_LOCKED while a node runs, and with INVALID_ARGUMENT if the directory's
+ * cluster has other voters.
  */
 export async function restoreInPlace(
   options: Omit<NewClusterOptions, 'backup'> & { readonly backup: BackupSource | null },

@@ -39,8 +39,8 @@ export interface NewClusterOptions extends Pick<RestoreOptions, 'preserveTtls' |
   readonly output: string;
   readonly clusterName: string;
   /**
-   * The members of the new cluster: at least one, with distinct names. Their addresses are stored in the membership, so
-   * the nodes find each other even if their settings list fewer peers.
+   * The members of the new cluster: at least one, with distinct names. Their addresses are stored in the
+   * membership, so the nodes find each other even if their settings list fewer peers.
    */
   readonly members: readonly PeerEndpoint[];
   /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
@@ -55,8 +55,8 @@ export interface NewCluster extends RestoredCluster {
   /** The access rules of the restored state. */
   readonly access: AccessRules;
   /**
-   * What the backup holds. The new cluster begins at a higher revision. `stateAtMs` is the Unix time at which the original
-   * cluster had this state; undefined if it is unknown.
+   * What the backup holds. The new cluster begins at a higher revision. `stateAtMs` is the Unix time at which
+   * the original cluster had this state; undefined if it is unknown.
    */
   readonly restored: {
     readonly revision: number;
@@ -106,8 +106,8 @@ export async function restoreWithStateOptions(
 }
 
 /**
- * Loads the state from a backup file. Rejects with CORRUPT if a chunk is corrupt, or if the digest of the state differs
- * from the one in the manifest.
+ * Loads the state from a backup file. Rejects with CORRUPT if a chunk is corrupt, or if the digest of the
+ * state differs from the one in the manifest.
  */
 export async function loadBackupState(
   file: string,

@@ -34,8 +34,8 @@ interface BackupCorruption {
 }
 
 /**
- * Opens a backup file and reads its manifest. The caller must dispose of the result. Rejects with INVALID_ARGUMENT if
- * the file cannot be read, with CORRUPT, or with FORMAT_UNSUPPORTED.
+ * Opens a backup file and reads its manifest. The caller must dispose of the result. Rejects with
+ * INVALID_ARGUMENT if the file cannot be read, with CORRUPT, or with FORMAT_UNSUPPORTED.
  */
 export async function openBackup(path: string): Promise<BackupFile> {
   const unreadable = (cause: unknown): never => {
@@ -93,8 +93,8 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Reads the whole file and yields each corrupt part. `onIntactChunk` is called with each intact chunk, until the
-   * first corrupt chunk is found.
+   * Reads the whole file and yields each corrupt part. `onIntactChunk` is called with each intact chunk,
+   * until the first corrupt chunk is found.
    */
   async *#findCorruption(
     onIntactChunk: (chunk: Uint8Array) => void = () => {},
@@ -114,8 +114,8 @@ export class BackupFile implements AsyncDisposable {
       const what = chunk.length < to - from ? 'is truncated' : 'failed verification';
       yield { offset, what: `chunk ${index} ${what}` };
     }
-    // Check the file's hash only if all chunks are intact. A corrupt chunk is already reported, and always causes a
-    // hash mismatch too.
+    // Check the file's hash only if all chunks are intact. A corrupt chunk is already reported, and always
+    // causes a hash mismatch too.
     if (isSound) yield* this.#findTrailerCorruption(hash);
   }
 
@@ -133,8 +133,8 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Verifies the file. Rejects with CORRUPT and one message that lists the corrupt parts. `onIntactChunk` is called
-   * with each chunk up to the first corrupt one.
+   * Verifies the file. Rejects with CORRUPT and one message that lists the corrupt parts. `onIntactChunk` is
+   * called with each chunk up to the first corrupt one.
    */
   async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
- * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
+ * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data
+ * directories. The caller supplies the directories, random bytes and the time of day, so the simulator runs
+ * the same code.
  */
 
 import { encodeChanges } from '../../../kv/access/change-codec.ts';
@@ -59,8 +60,8 @@ export interface RestoredCluster {
 }
 
 /**
- * Fills one open, empty directory for each member. The caller closes the directories, and with them their logs. Rejects
- * with INVALID_ARGUMENT if the time of day or `bumpRevision` gives no usable revision.
+ * Fills one open, empty directory for each member. The caller closes the directories, and with them their
+ * logs. Rejects with INVALID_ARGUMENT if the time of day or `bumpRevision` gives no usable revision.
  */
 export async function restoreIntoDirectories(
   directories: readonly DataDirectory[],
@@ -74,8 +75,8 @@ export async function restoreIntoDirectories(
   const membership = {
     ...genesisMembership(genesis).membership,
     roster: rosterOf(members, genesis),
-    // The new cluster keeps the backup's feature level (format version). A lower level would admit older versions of
-    // Quorate, which may not understand the restored data.
+    // The new cluster keeps the backup's feature level (format version). A lower level would admit older
+    // versions of Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
   const ageMs = computeBackupAge(restore.manifest.stateAtMs, restore.timeOfDayMs);
@@ -87,7 +88,9 @@ export async function restoreIntoDirectories(
   return { genesis, ageMs, due, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 
-/** Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible. */
+/**
+ * Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible.
+ */
 function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
   // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
   if (
@@ -100,7 +103,10 @@ function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): n
   return Math.max(0, Math.floor(timeOfDayMs - stateAtMs));
 }
 
-/** Returns the first revision of a cluster that begins from a state at revision `old`. Throws INVALID_ARGUMENT. */
+/**
+ * Returns the first revision of a cluster that begins from a state at revision `old`. Throws
+ * INVALID_ARGUMENT.
+ */
 export function firstRevision(
   old: Revision,
   { timeOfDayMs, bumpRevision }: Pick<RestoreOptions, 'timeOfDayMs' | 'bumpRevision'>,
@@ -129,9 +135,9 @@ function toHex(bytes: Uint8Array): string {
 }
 
 /**
- * Writes the genesis record (cluster id and first voters), the snapshot and an empty log to each directory. Each log is
- * opened twice. The first open creates the log. The second open finds the snapshot and moves the start of the log past
- * the snapshot's last entry.
+ * Writes the genesis record (cluster id and first voters), the snapshot and an empty log to each directory.
+ * Each log is opened twice. The first open creates the log. The second open finds the snapshot and moves the
+ * start of the log past the snapshot's last entry.
  */
 async function writeDirectories(
   directories: readonly DataDirectory[],

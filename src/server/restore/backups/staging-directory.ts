@@ -1,4 +1,7 @@
-/** Creates directories under a temporary name next to their final place, and renames them when all are complete. */
+/**
+ * Creates directories under a temporary name next to their final place, and renames them when all are
+ * complete.
+ */
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -15,7 +18,10 @@ export class StagingDirectory implements AsyncDisposable {
   /** The temporary directory. */
   readonly dir: string;
   readonly #output: string;
-  /** The directories that `create` had to create: the output directory and its missing parents, the innermost first. */
+  /**
+   * The directories that `create` had to create: the output directory and its missing parents, the innermost
+   * first.
+   */
   readonly #createdDirectories: readonly string[];
   readonly #atExit: Disposable;
   #published: string[] = [];
@@ -38,8 +44,8 @@ export class StagingDirectory implements AsyncDisposable {
   }
 
   /**
-   * Checks that each of `names` in the directory `output` is either missing or an empty directory. Rejects with
-   * DATA_DIR_UNUSABLE otherwise.
+   * Checks that each of `names` in the directory `output` is either missing or an empty directory. Rejects
+   * with DATA_DIR_UNUSABLE otherwise.
    */
   static async assertMissingOrEmpty(output: string, names: readonly string[]): Promise<void> {
     for (const name of names) {
@@ -62,8 +68,8 @@ export class StagingDirectory implements AsyncDisposable {
   }
 
   /**
-   * Deletes the temporary directory. If the restore did not finish, also deletes the data directories that were already
-   * moved to the output directory, and any directories that `create` created.
+   * Deletes the temporary directory. If the restore did not finish, also deletes the data directories that
+   * were already moved to the output directory, and any directories that `create` created.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.dir, { recursive: true, force: true });

@@ -55,7 +55,8 @@ function operationsOf(entry: Entry): readonly Operation[] | null {
   try {
     return decodeEnvelope(entry.data).requests.map(({ operation }) => operation);
   } catch {
-    // The entry passed its checksum but cannot be decoded, so another version of Quorate must have written it.
+    // The entry passed its checksum but cannot be decoded, so another version of Quorate must have written
+    // it.
     return null;
   }
 }

@@ -1,4 +1,7 @@
-/** Rebuilds the state of a lost directory, and finds the revision from which it differs from a running cluster. */
+/**
+ * Rebuilds the state of a lost directory, and finds the revision from which it differs from a running
+ * cluster.
+ */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -38,11 +41,17 @@ export interface LostState extends Disposable {
   records(): Iterable<LostRecord>;
   /** Returns one of those records by its key, given as a latin1 string. */
   get(text: string): LostRecord | null;
-  /** Returns the changes after `sharedRevision` that are still in the history, in order; none if that is unknown. */
+  /**
+   * Returns the changes after `sharedRevision` that are still in the history, in order; none if that is
+   * unknown.
+   */
   changes(): readonly KeyChange[];
 }
 
-/** Applies the whole log, because any entry may have been acknowledged. Rejects as `replayDirectory` and `openLatestData` do. */
+/**
+ * Applies the whole log, because any entry may have been acknowledged. Rejects as `replayDirectory` and
+ * `openLatestData` do.
+ */
 export async function readLostState(dir: string, clusterId: string | null): Promise<LostState> {
   await using directory = await openLatestData(dir);
   const former = await readIdentity(directory).catch(() => null);
@@ -82,7 +91,9 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
   };
 }
 
-/** Compares the log with the watermark. A truncated log has valid checksums, so the replay does not notice it. */
+/**
+ * Compares the log with the watermark. A truncated log has valid checksums, so the replay does not notice it.
+ */
 async function isLogTruncated(directory: OfflineDirectory): Promise<boolean> {
   const file = await directory.files.read(WATERMARK_FILE);
   const found = await readState(await directory.openCorruptLog());

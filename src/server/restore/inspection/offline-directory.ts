@@ -1,6 +1,6 @@
 /**
- * Examines the data directory of a stopped node, without modifying it: reads the node's identity, and checks whether
- * the node could start.
+ * Examines the data directory of a stopped node, without modifying it: reads the node's identity, and checks
+ * whether the node could start.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -30,16 +30,21 @@ import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 
 export type { IdentityRecord };
 
-/** Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and log-opening.ts. */
+/**
+ * Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and
+ * log-opening.ts.
+ */
 export type StartCheck =
   | { readonly verdict: 'intact' }
-  /** The node would start, after repairing the corruption that `how` describes, such as a corrupt snapshot. */
+  /**
+   * The node would start, after repairing the corruption that `how` describes, such as a corrupt snapshot.
+   */
   | { readonly verdict: 'repaired'; readonly how: readonly string[] }
   | { readonly verdict: 'rejected'; readonly error: QuorateError };
 
 /**
- * Rejects with DATA_LOCKED while a node uses the directory, DATA_DIR_UNUSABLE if it is not a data directory, or
- * FORMAT_UNSUPPORTED.
+ * Rejects with DATA_LOCKED while a node uses the directory, DATA_DIR_UNUSABLE if it is not a data directory,
+ * or FORMAT_UNSUPPORTED.
  */
 export async function openOfflineDirectory(dir: string): Promise<OfflineDirectory> {
   if ((await stat(dir).catch(() => null))?.isDirectory() === false) throw notADataDirectoryError(dir);
@@ -83,9 +88,9 @@ function notADataDirectoryError(dir: string): QuorateError {
 }
 
 /**
- * Opens the data directory of a stopped node, like `openOfflineDirectory`. A node that finds its data unusable moves
- * the data aside and rejoins its cluster (storage/directory/data-loss.ts). If the node has not rejoined yet, this
- * function opens the moved data instead, because that may be the last copy in the cluster.
+ * Opens the data directory of a stopped node, like `openOfflineDirectory`. A node that finds its data
+ * unusable moves the data aside and rejoins its cluster (storage/directory/data-loss.ts). If the node has not
+ * rejoined yet, this function opens the moved data instead, because that may be the last copy in the cluster.
  */
 export async function openLatestData(dir: string): Promise<OfflineDirectory> {
   const offline = await openOfflineDirectory(dir);
@@ -111,8 +116,8 @@ export async function readIdentity({ files, path: dir }: OfflineDirectory): Prom
 }
 
 /**
- * Returns a REPAIRING error if the node has lost its data and has not rejoined its cluster yet; otherwise null. The
- * log of such a node is empty.
+ * Returns a REPAIRING error if the node has lost its data and has not rejoined its cluster yet; otherwise
+ * null. The log of such a node is empty.
  */
 export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateError | null {
   if (replaces === null) return null;

@@ -1,6 +1,6 @@
 /**
- * State machine options for offline commands, which read the data of a stopped node. As in a running node, all keys
- * stay in memory, and values that exceed a memory budget are written to a temporary file.
+ * State machine options for offline commands, which read the data of a stopped node. As in a running node,
+ * all keys stay in memory, and values that exceed a memory budget are written to a temporary file.
  */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
@@ -15,8 +15,8 @@ import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 const VALUES_BYTES = 8 * 1024 * 1024;
 
 /**
- * Returns state machine options that put values beyond the memory budget into a temporary file in `dir`. If `dir`
- * is not writable, all values stay in memory.
+ * Returns state machine options that put values beyond the memory budget into a temporary file in `dir`. If
+ * `dir` is not writable, all values stay in memory.
  */
 export function offlineStateOptions(dir: string): StateOptions {
   return { stateLimits: undefined, newMemory: () => memoryWithScratchFile(dir) };
@@ -36,9 +36,9 @@ function memoryWithScratchFile(dir: string): MemoryOptions {
 const IN_MEMORY: StateOptions = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
 
 /**
- * Runs `work` with state machine options that spill values to a temporary file in `dir`. If the disk fills up, runs
- * `work` again with all values in memory, because the temporary file may have been the cause. `work` must write its
- * result to `dir` and close its state machine.
+ * Runs `work` with state machine options that spill values to a temporary file in `dir`. If the disk fills
+ * up, runs `work` again with all values in memory, because the temporary file may have been the cause. `work`
+ * must write its result to `dir` and close its state machine.
  */
 export async function withScratchFile<T>(
   dir: string,
@@ -56,7 +56,9 @@ function isDiskFullError(error: unknown): boolean {
   return isDiskFull(error) || (isError(error) && isDiskFullError(error.cause));
 }
 
-/** State machine options that discard values beyond the memory budget, for commands that only check or count. */
+/**
+ * State machine options that discard values beyond the memory budget, for commands that only check or count.
+ */
 export const WITHOUT_VALUES: StateOptions = {
   stateLimits: undefined,
   newMemory: () => ({

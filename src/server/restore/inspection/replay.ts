@@ -1,5 +1,6 @@
 /**
- * Rebuilds the state of a node from its data directory alone: from the newest complete snapshot and the log after it.
+ * Rebuilds the state of a node from its data directory alone: from the newest complete snapshot and the log
+ * after it.
  */
 import { tmpdir } from 'node:os';
 
@@ -29,9 +30,9 @@ export interface ReplayResult {
 }
 
 /**
- * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `includeUncommitted` is
- * true. Rejects with REPAIRING if there is no usable snapshot and the log does not begin at the first entry.
- * Snapshots and entries after the index `through` are ignored.
+ * Loads the newest snapshot and applies the log up to the known commit index, or to its end if
+ * `includeUncommitted` is true. Rejects with REPAIRING if there is no usable snapshot and the log does not
+ * begin at the first entry. Snapshots and entries after the index `through` are ignored.
  */
 export async function replayDirectory(
   directory: OfflineDirectory,
@@ -60,8 +61,8 @@ export async function replayDirectory(
     { ...offlineStateOptions(tmpdir()), genesis: identity?.genesis ?? null },
     warn,
   );
-  // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
-  // the log then, because the node would delete it at its next start (log-opening.ts).
+  // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that
+  // log. Ignore the log then, because the node would delete it at its next start (log-opening.ts).
   if (await conflictsWithLog(last, engine)) {
     return {
       machine,
@@ -83,8 +84,8 @@ export async function replayDirectory(
 }
 
 /**
- * Returns true if the log conflicts with the snapshot: the log's entry at the snapshot's last index has a different
- * term. That entry and all later ones were never committed.
+ * Returns true if the log conflicts with the snapshot: the log's entry at the snapshot's last index has a
+ * different term. That entry and all later ones were never committed.
  */
 export async function conflictsWithLog({ index, term }: LogPosition, log: KeyValueEngine): Promise<boolean> {
   for await (const piece of walkLog(log, index, index)) {

@@ -1,6 +1,7 @@
 /**
- * Salvages the longest consistent prefix of a stopped node's history: the newest intact snapshot, and the log after it
- * up to the first missing or corrupt entry. Later entries are never applied, because their results depend on that entry.
+ * Salvages the longest consistent prefix of a stopped node's history: the newest intact snapshot, and the log
+ * after it up to the first missing or corrupt entry. Later entries are never applied, because their results
+ * depend on that entry.
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -42,22 +43,27 @@ export interface SalvagedState {
   /** Null if the identity file is lost. */
   readonly nodeId: string | null;
   readonly machine: StateMachine;
-  /** The index from which the node's history differs from its cluster's; null unless it has stopped for that reason. */
+  /**
+   * The index from which the node's history differs from its cluster's; null unless it has stopped for that
+   * reason.
+   */
   readonly forkedAt: LogIndex | null;
   readonly origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'> & {
     /** When the node last wrote its log, by the time of a file; undefined if that file is lost. */
     readonly stateAtMs: number | undefined;
   };
   /**
-   * The commit index that the node last stored on disk; the true one may be higher. The leader may have committed later
-   * entries and acknowledged them to clients. So `machine` has the whole log applied, even beyond this index.
+   * The commit index that the node last stored on disk; the true one may be higher. The leader may have
+   * committed later entries and acknowledged them to clients. So `machine` has the whole log applied, even
+   * beyond this index.
    */
   readonly committedIndex: LogIndex;
   /** Describes each corrupt file, whether or not it has caused a loss. */
   readonly ignoredCorruption: readonly string[];
   /**
-   * The reasons why `machine` may lack acknowledged writes. If there are any, using it requires the operator's consent.
-   * The watermark lags a few writes behind the log, so a clean truncation of only those writes is undetectable.
+   * The reasons why `machine` may lack acknowledged writes. If there are any, using it requires the
+   * operator's consent. The watermark lags a few writes behind the log, so a clean truncation of only those
+   * writes is undetectable.
    */
   readonly losses: readonly string[];
 }
@@ -68,9 +74,9 @@ interface Prefix extends Pick<SnapshotMetadata, 'clusterId' | 'last' | 'membersh
 }
 
 /**
- * Rebuilds as much state as possible. Rejects with CORRUPT if the state or the access rules cannot be trusted, with
- * REPAIRING or DATA_DIR_UNUSABLE if the node has not joined a cluster, and with FORMAT_UNSUPPORTED. An I/O error rejects
- * too and never shortens the result, because the data may be intact.
+ * Rebuilds as much state as possible. Rejects with CORRUPT if the state or the access rules cannot be
+ * trusted, with REPAIRING or DATA_DIR_UNUSABLE if the node has not joined a cluster, and with
+ * FORMAT_UNSUPPORTED. An I/O error rejects too and never shortens the result, because the data may be intact.
  */
 export async function salvageState(
   directory: OfflineDirectory,
@@ -117,7 +123,10 @@ export async function salvageState(
   }
 }
 
-/** Loads the newest intact snapshot, even if the log does not continue from it; the initial state if there is none. */
+/**
+ * Loads the newest intact snapshot, even if the log does not continue from it; the initial state if there is
+ * none.
+ */
 async function loadSnapshot(
   directory: OfflineDirectory,
   options: StateOptions & { readonly genesis: Genesis | null },
@@ -140,7 +149,9 @@ async function loadSnapshot(
   return { snapshot: { ...restored, clusterId, membership }, readError: snapshots.readError };
 }
 
-/** Applies the log to the snapshot, and compares the result with the records of how far the log was durable. */
+/**
+ * Applies the log to the snapshot, and compares the result with the records of how far the log was durable.
+ */
 async function salvageLog(
   directory: OfflineDirectory,
   identity: IdentityRecord | null,
@@ -205,7 +216,10 @@ async function applyIntactEntries(
   return { ...from, last, membership };
 }
 
-/** Describes the loss of all data. Rejects with DATA_DIR_UNUSABLE if nothing indicates that there ever was any. */
+/**
+ * Describes the loss of all data. Rejects with DATA_DIR_UNUSABLE if nothing indicates that there ever was
+ * any.
+ */
 async function describeEmptyResult(directory: OfflineDirectory, losses: readonly string[]): Promise<string> {
   const { path } = directory;
   const names = (await directory.list()) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Lists the snapshots of a data directory and any corruption in them. A corrupt chunk is reported with its number and its
- * position in the file.
+ * Lists the snapshots of a data directory and any corruption in them. A corrupt chunk is reported with its
+ * number and its position in the file.
  */
 
 import type { SnapshotManifest } from '../../../storage/index.ts';
@@ -28,7 +28,8 @@ export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<Sn
     if (manifest !== null) {
       yield { id, manifest, corruption: await findSnapshotCorruption(place, manifest) };
     }
-    // A missing manifest is not corrupt: the snapshot is unfinished, and the next start deletes or resumes it.
+    // A missing manifest is not corrupt: the snapshot is unfinished, and the next start deletes or resumes
+    // it.
     else {
       yield {
         id,

@@ -1,4 +1,7 @@
-/** Carries the access rules of a data directory over to an older state, so that losing writes does not widen access. */
+/**
+ * Carries the access rules of a data directory over to an older state, so that losing writes does not widen
+ * access.
+ */
 import path from 'node:path';
 
 import { needsLogin } from '../../../kv/access/rules.ts';
@@ -9,8 +12,9 @@ import { errorWithHint } from '../../../wire/errors.ts';
 import { decodeRules, rulesVersionOf } from '../../access/authentication/stored-access.ts';
 
 /**
- * Replaces the rules of `machine` if the directory's access file has newer ones, and returns notices for the operator.
- * `isComplete` means that `machine` appears to have every write. Otherwise a corrupt file rejects with CORRUPT.
+ * Replaces the rules of `machine` if the directory's access file has newer ones, and returns notices for the
+ * operator. `isComplete` means that `machine` appears to have every write. Otherwise a corrupt file rejects
+ * with CORRUPT.
  */
 export async function applyNewerStoredRules(
   dataDir: string,

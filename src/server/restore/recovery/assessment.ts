@@ -1,4 +1,7 @@
-/** Evaluates the node reports: which cluster they belong to, whose log is the newest, and whether it is complete. */
+/**
+ * Evaluates the node reports: which cluster they belong to, whose log is the newest, and whether it is
+ * complete.
+ */
 
 import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
@@ -34,18 +37,25 @@ export interface RecoveryAssessment extends LossEstimate {
   readonly responses: readonly NodeResponse[];
   /** The nodes with a log of that cluster, the newest log first. */
   readonly survivors: readonly SurvivorWithLog[];
-  /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
+  /**
+   * The survivor with the newest log among those that have data and a trusted state; null if there is none.
+   */
   readonly chosen: SurvivorWithLog | null;
   /** The members that have no such log, but respond and can join a recovered cluster. */
   readonly empty: readonly NodeResponse[];
   /** The names of the members that do not respond. */
   readonly missing: readonly string[];
   readonly absences: readonly { readonly id: string; readonly why: NonParticipationReason }[];
-  /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
+  /**
+   * The missing voters if they are exactly half, and so could be recovered too without any warning of a loss.
+   */
   readonly otherHalf: readonly string[];
   /** Why the cluster must not be replaced; null if no node has given a reason. */
   readonly blocker: string | null;
-  /** The names of nodes that an earlier attempt has chosen as initial member, and that do not respond with their log. */
+  /**
+   * The names of nodes that an earlier attempt has chosen as initial member, and that do not respond with
+   * their log.
+   */
   readonly missingInitialMembers: readonly string[];
   readonly leader: string | null;
   /** True if the survivors that are not retired are a majority of the voters. */
@@ -72,7 +82,8 @@ export function assessRecovery(
     (initialMember) => !survivors.some(({ member }) => member === initialMember),
   );
   const lossEstimate = estimateLoss(chosen, survivors);
-  // Without a usable log, nothing says who the members are, so any node that was heard of may have the only copy.
+  // Without a usable log, nothing says who the members are, so any node that was heard of may have the only
+  // copy.
   const known = chosen === null ? [...names, ...responses.flatMap(namesKnownTo)] : names;
   const missing = [...new Set(known)].filter((name) => !responses.some(({ id }) => id === name)).toSorted();
   const halves = voterLists
@@ -100,7 +111,10 @@ export function assessRecovery(
   return { ...found, blocker: blockerOf(found, nonParticipants) };
 }
 
-/** Excluded nodes count too. They may keep running only without a quorum, such as the other half of a partition. */
+/**
+ * Excluded nodes count too. They may keep running only without a quorum, such as the other half of a
+ * partition.
+ */
 function blockerOf(
   { clusterId, responses, survivors, leader, hasMajority }: Omit<RecoveryAssessment, 'blocker'>,
   { excluded }: NonParticipants,
@@ -149,8 +163,8 @@ function namesOfMembers(members: readonly string[]): readonly string[] {
 }
 
 /**
- * False for a node that has joined, but has not fetched its first snapshot yet. It would bootstrap an empty recovered cluster, for
- * which it and every other node would then delete their former data.
+ * False for a node that has joined, but has not fetched its first snapshot yet. It would bootstrap an empty
+ * recovered cluster, for which it and every other node would then delete their former data.
  */
 export function hasData({ last }: LogSummary): boolean {
   return last.index > 0;
@@ -173,9 +187,10 @@ function newestClusterOf(responses: readonly NodeResponse[]): string | null {
 }
 
 /**
- * Nothing is lost if the survivors are at least half of every list of voters that may be in force. Every majority then
- * includes one of them, so the newest of their logs has every committed entry (Raft §5.4.1). And once they are retired,
- * the others are no majority. A survivor with a newer log than the chosen one does not count.
+ * Nothing is lost if the survivors are at least half of every list of voters that may be in force. Every
+ * majority then includes one of them, so the newest of their logs has every committed entry (Raft §5.4.1).
+ * And once they are retired, the others are no majority. A survivor with a newer log than the chosen one does
+ * not count.
  *
  *   voters      survivors    lossless
  *   A B C       A            no: B and C may have committed an entry, and may go on
@@ -188,7 +203,8 @@ function estimateLoss(chosen: SurvivorWithLog | null, survivors: readonly Surviv
   const { last, voterLists } = chosen.state.log;
   const covered = survivors.filter(({ state }) => compareLogs(state.log.last, last) <= 0);
   const members = covered.map(({ member }) => member);
-  // A lagging survivor may have lost its leader long before the chosen log ends, so its outage would expire keys early.
+  // A lagging survivor may have lost its leader long before the chosen log ends, so its outage would expire
+  // keys early.
   const upToDate = covered.filter(({ state }) => compareLogs(state.log.last, last) === 0);
   return {
     isLossless: voterLists.flat().every((voters) => 2 * countIn(voters, members) >= voters.length),

@@ -6,8 +6,8 @@
  *   3  write a snapshot of it under the new cluster id. Until step 4 the node ignores that snapshot
  *   4  replace the genesis record in the identity file
  *
- * The initial member is the only voter. If the other survivors were voters of the genesis record, they could elect each other
- * while they are still empty.
+ * The initial member is the only voter. If the other survivors were voters of the genesis record, they could
+ * elect each other while they are still empty.
  */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
@@ -31,9 +31,14 @@ import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import { firstRevision, writeInitialSnapshot } from '../backups/restored-directories.ts';
 import type { BootstrapStep } from './steps.ts';
 
-/** How many original clusters a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */
+/**
+ * How many original clusters a genesis record lists. Nodes and clients of an even older cluster see an
+ * unrelated one.
+ */
 const MAX_ORIGINAL_CLUSTERS = 16;
-/** How many terms of each original cluster it lists. An old node whose log ends before them keeps its data. */
+/**
+ * How many terms of each original cluster it lists. An old node whose log ends before them keeps its data.
+ */
 const MAX_TAKEN_TERMS = 32;
 /** How many addresses of former members it lists. */
 const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
@@ -53,8 +58,9 @@ export interface RecoveryBootstrapContext {
 }
 
 /**
- * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
- * revision, or with the reason of `interrupt`. The directory then still belongs to the original cluster.
+ * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock
+ * gives no revision, or with the reason of `interrupt`. The directory then still belongs to the original
+ * cluster.
  */
 export async function bootstrapRecoveredCluster(bootstrapping: RecoveryBootstrapContext): Promise<void> {
   const { settings, host, directory, originalCluster } = bootstrapping;
@@ -194,7 +200,10 @@ function placeSurvivors({ leaderZones, replaceAfterMs }: Placement, zones: reado
   };
 }
 
-/** Applies one more entry, with the record for `quorate report`. So the first snapshot also ends after the old log. */
+/**
+ * Applies one more entry, with the record for `quorate report`. So the first snapshot also ends after the old
+ * log.
+ */
 function recordRecovery(machine: StateMachine, bootstrapping: RecoveryBootstrapContext, term: number): void {
   const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = bootstrapping.step;
   const now = bootstrapping.timeOfDayMs();

@@ -1,15 +1,15 @@
 /**
- * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step that their
- * reports still call for, and asks again. So it can be rerun after an interruption at any point.
+ * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step
+ * that their reports still call for, and asks again. So it can be rerun after an interruption at any point.
  *
  *   retire     every survivor stops permanently. Only from then on is its log final
  *   choose     every survivor records the one with the newest log, so that a retry cannot bootstrap a second cluster
  *   bootstrap  the chosen node bootstraps the recovered cluster, and invites the others
  *   join       the procedure waits until they vote
  *
- * The conditions are checked before every step. `retire` and `bootstrap` cannot be undone, so a search directly precedes
- * each: the command asks every member at its last known address, and every node that responds polls its peers.
- * The caller supplies network and clocks, so the simulator runs this code.
+ * The conditions are checked before every step. `retire` and `bootstrap` cannot be undone, so a search
+ * directly precedes each: the command asks every member at its last known address, and every node that
+ * responds polls its peers. The caller supplies network and clocks, so the simulator runs this code.
  */
 
 import { ChangeTracker } from '../../../admin/failures.ts';
@@ -38,7 +38,10 @@ const RESPONSE_TIMEOUT_MS: Millis = 2_000;
 /** The same for a request for which the node first asks its peers. */
 const PEER_POLL_MS: Millis = 3 * RESPONSE_TIMEOUT_MS;
 const POLL_MS: Millis = 100;
-/** How long the survivors may still name a leader that has lost its majority, or a link to a node that is gone. */
+/**
+ * How long the survivors may still name a leader that has lost its majority, or a link to a node that is
+ * gone.
+ */
 const STALE_LEADER_MS: Millis = 3_000;
 
 export interface RecoveryOptions {
@@ -46,14 +49,19 @@ export interface RecoveryOptions {
   readonly endpoints: readonly string[];
   readonly isDryRun: boolean;
   readonly acceptsLoss: boolean;
-  /** The names of nodes that take no part. The operator confirms that they are off, and are not recovered too. */
+  /**
+   * The names of nodes that take no part. The operator confirms that they are off, and are not recovered too.
+   */
   readonly without: readonly string[];
   readonly bumpRevision: number | null;
   readonly timeoutMs: Millis;
 }
 
 export interface RecoveryDeps {
-  /** Sends a request to the node at a client address. Resolves with null if none responds; rejects with its error. */
+  /**
+   * Sends a request to the node at a client address. Resolves with null if none responds; rejects with its
+   * error.
+   */
   ask(client: string, request: RecoveryRequest, timeoutMs: Millis): Promise<SurvivorReport | null>;
   sleep(ms: Millis): Promise<void>;
   /** Returns the time of a monotonic clock. */
@@ -72,7 +80,9 @@ export type RecoveryResult =
       readonly clusterId: string;
       readonly recoveryOrigin: RecoveryOrigin;
       readonly members: readonly string[];
-      /** What the initial member was told; null if an earlier command has bootstrapped the recovered cluster. */
+      /**
+       * What the initial member was told; null if an earlier command has bootstrapped the recovered cluster.
+       */
       readonly lossEstimate: LossEstimate | null;
     };
 
@@ -89,7 +99,10 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #deps: RecoveryDeps;
   readonly #deadline: Millis;
-  /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits: its log may be the newest. */
+  /**
+   * The nodes that responded to a search. If one becomes unresponsive, the procedure waits: its log may be
+   * the newest.
+   */
   #participants: readonly NodeResponse[] = [];
   #bootstrapping: { readonly originalCluster: string; readonly lossEstimate: LossEstimate } | null = null;
   #isAssessed = false;
@@ -193,7 +206,10 @@ class Recovery {
     return null;
   }
 
-  /** Whether the cluster is the recovered cluster that this command has bootstrapped, or one that only the survivors have joined. */
+  /**
+   * Whether the cluster is the recovered cluster that this command has bootstrapped, or one that only the
+   * survivors have joined.
+   */
   #isRecovered({ survivors, hasMajority }: RecoveryAssessment, recoveryOrigin: RecoveryOrigin): boolean {
     if (
       this.#bootstrapping !== null &&
@@ -248,7 +264,8 @@ class Recovery {
     const undecided = survivors.filter((each) => initialMemberOf(each) !== chosen.member);
     if (undecided.length > 0) {
       this.#report(`choosing the log of ${chosen.id}`);
-      // An earlier initial member withdraws first. Until it has, the others must remember that it may have bootstrapped.
+      // An earlier initial member withdraws first. Until it has, the others must remember that it may have
+      // bootstrapped.
       const earlier = undecided.filter(({ member }) =>
         survivors.some((each) => initialMemberOf(each) === member),
       );
@@ -319,7 +336,10 @@ class Recovery {
   }
 }
 
-/** The errors after which the node's next report differs: it has changed, restarts, or has found its data corrupt. */
+/**
+ * The errors after which the node's next report differs: it has changed, restarts, or has found its data
+ * corrupt.
+ */
 const PASSING_CODES: ReadonlySet<string> = new Set([
   'CONFLICT',
   'UNAVAILABLE',
@@ -328,7 +348,10 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
   'REPAIRING',
 ]);
 
-/** Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may take place. */
+/**
+ * Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may
+ * take place.
+ */
 function requireRecoverable(assessment: RecoveryAssessment, { without }: RecoveryOptions): SurvivorWithLog {
   const { chosen, blocker, missingInitialMembers } = assessment;
   if (blocker !== null) throw recoveryNotNeededError(blocker);
@@ -354,7 +377,8 @@ function isChoosing({ survivors, chosen }: RecoveryAssessment): boolean {
 function requireKnownNames(without: readonly string[], found: readonly NodeResponse[]): void {
   const names = found.flatMap(({ id, state }) => [id, ...('log' in state ? state.log.names : [])]);
   const unknown = without.find((name) => !names.includes(name));
-  // A node that is starting knows no names yet. A recovered cluster no longer has those of a command that is repeated.
+  // A node that is starting knows no names yet. A recovered cluster no longer has those of a command that is
+  // repeated.
   const isFormer = found.some(({ recoveryOrigin }) =>
     recoveryOrigin?.formerPeers.some(({ id }) => id === unknown),
   );
@@ -371,7 +395,10 @@ function requireOtherHalfOff({ otherHalf }: RecoveryAssessment, { without }: Rec
   );
 }
 
-/** A restore replaces the data of every member, so the hint suggests one only if every known member has responded. */
+/**
+ * A restore replaces the data of every member, so the hint suggests one only if every known member has
+ * responded.
+ */
 function noDataError({ recoveryOrigin, clusterId, missing }: RecoveryAssessment): QuorateError {
   const data = recoveryOrigin === null ? 'usable data' : `the data of the recovered cluster ${clusterId}`;
   const message = `no reachable node has ${data}`;
@@ -397,7 +424,10 @@ function lossError({ survivors }: RecoveryAssessment): QuorateError {
   );
 }
 
-/** The recovered cluster would wait for the node for ever. With a placement, the other survivors get no vote until then. */
+/**
+ * The recovered cluster would wait for the node for ever. With a placement, the other survivors get no vote
+ * until then.
+ */
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
     `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: writes may not be replicated`,

@@ -1,4 +1,7 @@
-/** Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask its peers. */
+/**
+ * Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask
+ * its peers.
+ */
 
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -52,7 +55,10 @@ export async function discoverSurvivors(
   return { found: sorted, tried: [...tried], asked: [...asked] };
 }
 
-/** Asks at an address that `source` remembers. Another process or an unrelated cluster may have that address by now. */
+/**
+ * Asks at an address that `source` remembers. Another process or an unrelated cluster may have that address
+ * by now.
+ */
 async function askFormerAddress(
   ask: Ask,
   client: string,

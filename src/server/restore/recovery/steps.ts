@@ -42,9 +42,11 @@ const lossEstimateSchema = v.object({
 const stepSchema = v.variant('step', [
   // Changes nothing. With `asksPeers` the node first asks its peers, which takes up to 2 s.
   v.object({ step: v.literal('survey'), asksPeers: v.optional(v.boolean()) }),
-  // Stops the node permanently, unless it finds a working majority. `clients` are the client addresses of all survivors.
+  // Stops the node permanently, unless it finds a working majority. `clients` are the client addresses of all
+  // survivors.
   v.object({ step: v.literal('retire'), clusterId, clients: shortList(address) }),
-  // Records the initial member, if the one on record is still `replaces`. So two commands cannot choose different ones.
+  // Records the initial member, if the one on record is still `replaces`. So two commands cannot choose
+  // different ones.
   v.object({
     step: v.literal('choose'),
     clusterId,
@@ -62,7 +64,10 @@ const stepSchema = v.variant('step', [
   }),
 ]);
 
-/** `timeOfDayMs` is the clock of the command, in milliseconds since 1970. All times of a recovery are by that clock. */
+/**
+ * `timeOfDayMs` is the clock of the command, in milliseconds since 1970. All times of a recovery are by that
+ * clock.
+ */
 const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema]);
 
 export type LossEstimate = v.InferOutput<typeof lossEstimateSchema>;

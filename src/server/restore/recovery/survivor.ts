@@ -5,8 +5,9 @@
  *
  * Before `retire` and `bootstrap` the node asks its peers, and rejects if they show a working majority.
  *
- * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the response to a
- * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
+ * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the
+ * response to a join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are
+ * invited.
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';
@@ -57,7 +58,10 @@ export interface SurvivorDeps {
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
   poll(): Promise<PeerPoll | null>;
-  /** Halts the node immediately, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
+  /**
+   * Halts the node immediately, runs `work`, and starts the node again from its directory. It fails if `work`
+   * rejects.
+   */
   restart(work: () => Promise<void>): Promise<void>;
 }
 
@@ -91,8 +95,8 @@ export class Survivor {
   }
 
   /**
-   * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if the
-   * cluster works, or as `bootstrapRecoveredCluster` does.
+   * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if
+   * the cluster works, or as `bootstrapRecoveredCluster` does.
    */
   async handle(request: RecoveryRequest): Promise<SurvivorReport> {
     const { clock } = this.#node.host;
@@ -299,7 +303,10 @@ function describeNextSteps(nodeId: string, retired: NonNullable<IdentityRecord['
   return `If that command was interrupted, rerun it. If the cluster becomes available again, ${nodeId} rejoins automatically${condition}`;
 }
 
-/** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
+/**
+ * Returns why a node with this identity is retired and what the operator can do, or null if it is not
+ * retired.
+ */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
   retainedDirectories: readonly RetainedDirectory[],

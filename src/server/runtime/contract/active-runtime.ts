@@ -14,8 +14,8 @@ export interface ActiveRuntime {
   readonly loop: { readonly view: LeaderView; isCaughtUp(peer: MemberId, now: Millis): boolean };
   post(event: LoopEvent): void;
   /**
-   * Marks the contents of this node's state machine as incorrect. From then on, they are neither saved as a snapshot
-   * nor sent to other nodes.
+   * Marks the contents of this node's state machine as incorrect. From then on, they are neither saved as a
+   * snapshot nor sent to other nodes.
    */
   markStateCorrupt(): void;
   /** Fetches a snapshot from node `from` that includes at least the log entry `minIndex`. */

@@ -2,7 +2,9 @@ import type { Millis } from '../../../base/clock.ts';
 import type { LeadershipStatus, Role } from '../../../raft/contract/io.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';
 
-/** Tracks which node is the leader, as far as this node knows, and for how long the cluster has had no leader. */
+/**
+ * Tracks which node is the leader, as far as this node knows, and for how long the cluster has had no leader.
+ */
 export class LeaderView {
   readonly self: MemberId;
   #term: Term = 0;
@@ -19,9 +21,10 @@ export class LeaderView {
   #lastLinkId = 0;
 
   /**
-   * The first sequence number for the batches of requests that this node forwards to the leader. The runtime can
-   * restart within one process and then receive responses to older batches, so numbers must never be reused. Starting at
-   * 1000 times the clock's milliseconds ensures that, because a node sends fewer than 1000 batches per millisecond.
+   * The first sequence number for the batches of requests that this node forwards to the leader. The runtime
+   * can restart within one process and then receive responses to older batches, so numbers must never be
+   * reused. Starting at 1000 times the clock's milliseconds ensures that, because a node sends fewer than
+   * 1000 batches per millisecond.
    */
   readonly firstBatch: number;
 
@@ -79,8 +82,8 @@ export class LeaderView {
     this.#term = leadership.term;
     this.#leader = leadership.leader;
     this.#role = leadership.role;
-    // Raft marks the whole term that a transfer began. The transfer is over once that term has had a leader, or once
-    // this node has given up waiting for one.
+    // Raft marks the whole term that a transfer began. The transfer is over once that term has had a leader,
+    // or once this node has given up waiting for one.
     this.#isTransfer =
       leadership.isTransfer && leadership.term !== this.#ledTerm && leadership.role !== 'preCandidate';
   }
@@ -95,9 +98,9 @@ export class LeaderView {
   }
 
   /**
-   * Returns the number of the current connection to a peer, or null if there is none. Each connection has a new number.
-   * The node uses the number to respond to a peer's request only on the connection on which it arrived. A later connection
-   * may belong to a restarted peer that reuses the request ids.
+   * Returns the number of the current connection to a peer, or null if there is none. Each connection has a
+   * new number. The node uses the number to respond to a peer's request only on the connection on which it
+   * arrived. A later connection may belong to a restarted peer that reuses the request ids.
    */
   linkIdOf(peer: MemberId): number | null {
     return this.#links.get(peer) ?? null;

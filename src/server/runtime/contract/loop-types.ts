@@ -1,4 +1,7 @@
-/** The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by events. */
+/**
+ * The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by
+ * events.
+ */
 
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -17,7 +20,9 @@ import type { LoopAudit } from '../host/audit.ts';
 import type { LoopObserver } from '../host/node-host.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
-/** Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process. */
+/**
+ * Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process.
+ */
 export type ConnectionId = number;
 
 export type LoopEvent =
@@ -29,8 +34,8 @@ export type LoopEvent =
       /** The client's IP address, for the audit log. Missing for requests of the node itself. */
       readonly address?: string | undefined;
       /**
-       * True if the adapter of HTTP or etcd has opened the connection. It needs no `hello`, and no idle timeout
-       * applies, because it cannot fail silently.
+       * True if the adapter of HTTP or etcd has opened the connection. It needs no `hello`, and no idle
+       * timeout applies, because it cannot fail silently.
        */
       readonly isLocal?: boolean | undefined;
     }
@@ -45,12 +50,15 @@ export type LoopEvent =
   /** A peer has connected. `client` is the address of its client port, as `host:port`. */
   | { readonly type: 'peerUp'; readonly peer: MemberId; readonly client: string }
   /**
-   * The connection to a peer has closed. `closed` is true if the peer or its machine closed it. Otherwise this node
-   * dropped the connection, and the peer may well be running.
+   * The connection to a peer has closed. `closed` is true if the peer or its machine closed it. Otherwise
+   * this node dropped the connection, and the peer may well be running.
    */
   | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
   | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly PeerMessage[] }
-  /** The loop runs `forMs` later than it should. Precedes all other events after a pause (loop/pause-detector.ts). */
+  /**
+   * The loop runs `forMs` later than it should. Precedes all other events after a pause
+   * (loop/pause-detector.ts).
+   */
   | { readonly type: 'paused'; readonly forMs: Millis }
   | { readonly type: 'persisted'; readonly through: WriteSeq }
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
@@ -85,7 +93,9 @@ export interface ResponseMemory {
 /** How a runtime acts on the other nodes. The node creates it, and each layer hands it down unchanged. */
 export interface PeerEffects {
   send(peer: MemberId, message: PeerMessage): void;
-  /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
+  /**
+   * Reports a change of membership. The node updates its peer connections, and stores a committed membership.
+   */
   membersChanged(change: EffectiveMembership): void;
   /** Returns the feature level of the newest committed membership that this node knows. */
   featureLevel(): number;
@@ -100,8 +110,8 @@ export interface ClientEffects {
 }
 
 /**
- * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing messages are
- * queued until the end of the event-loop turn.
+ * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing
+ * messages are queued until the end of the event-loop turn.
  */
 export interface LoopDeps {
   readonly peers: PeerEffects;
@@ -109,13 +119,16 @@ export interface LoopDeps {
   readonly scheduler: Scheduler;
   persist(write: LogWrite): void;
   fetch(fetch: LogFetch): void;
-  /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
+  /**
+   * The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly.
+   */
   needsSnapshot(leader: MemberId): void;
   stopped(): void;
   /** Returns the free disk space above the reserve; Infinity if it is unknown. */
   usableDiskBytes(): number;
   /**
-   * Called after each log entry is applied, before the next one. All nodes have the same state after the same entry.
+   * Called after each log entry is applied, before the next one. All nodes have the same state after the same
+   * entry.
    */
   applied(): void;
   /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
@@ -131,7 +144,9 @@ export interface LoopDeps {
 export interface NodeLoopOptions {
   readonly identity: NodeIdentity;
   readonly limits: NodeLimits;
-  /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
+  /**
+   * The size limit of a log entry that batches several requests. A larger request gets an entry of its own.
+   */
   readonly maxEntryBytes: number;
   /** The lower bound for the adaptive limits of pending reads and open writes. See `Admission`. */
   readonly minOpenLimit: number;
@@ -150,8 +165,8 @@ export interface NodeLoopOptions {
   readonly restored: LogPosition;
   readonly heartbeatMs: Millis;
   /**
-   * The longest election timeout. After twice this time without a leader, requests that need a leader fail with
-   * NO_QUORUM.
+   * The longest election timeout. After twice this time without a leader, requests that need a leader fail
+   * with NO_QUORUM.
    */
   readonly maxElectionTimeoutMs: Millis;
   readonly meters: NodeMetrics;
@@ -174,8 +189,8 @@ export interface TransferRequest {
   /** The name of the new leader. null selects the best of the voters that can take over. */
   readonly to: string | null;
   /**
-   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the runtime
-   * stops first.
+   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the
+   * runtime stops first.
    */
   readonly respond: (outcome: TransferOutcome) => void;
 }

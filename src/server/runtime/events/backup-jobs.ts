@@ -1,6 +1,11 @@
-/** What this node has heard from backup jobs. It is kept in memory, because a job repeats it. Times are uptimes. */
+/**
+ * What this node has heard from backup jobs. It is kept in memory, because a job repeats it. Times are
+ * uptimes.
+ */
 
-/** A job repeats its failure every few seconds. That of a job that has stopped is forgotten after this time. */
+/**
+ * A job repeats its failure every few seconds. That of a job that has stopped is forgotten after this time.
+ */
 const FAILURE_RETENTION_MS = 60_000;
 
 export class BackupJobs {
@@ -22,8 +27,8 @@ export class BackupJobs {
   }
 
   /**
-   * `archiveKnownMs` is the age of the last backup if its job archives the log, and otherwise null. With it, a job that
-   * has stopped is missed even after a restart of the node from which it read.
+   * `archiveKnownMs` is the age of the last backup if its job archives the log, and otherwise null. With it,
+   * a job that has stopped is missed even after a restart of the node from which it read.
    */
   status(
     nowMs: number,

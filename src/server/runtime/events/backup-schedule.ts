@@ -30,8 +30,9 @@ export function hasLogArchive(record: EventLogRecord | undefined): boolean {
 }
 
 /**
- * Returns the schedule after a backup at `atMs`. `snapshot save --every` names its interval (`declaredMs`). That of any
- * other job, such as one of cron, is known after three evenly spaced backups. A backup in between changes nothing.
+ * Returns the schedule after a backup at `atMs`. `snapshot save --every` names its interval (`declaredMs`).
+ * That of any other job, such as one of cron, is known after three evenly spaced backups. A backup in between
+ * changes nothing.
  */
 export function nextBackupSchedule(
   last: EventLogRecord | undefined,

@@ -33,7 +33,10 @@ export async function writeToEventLog(
   return response.type === 'eventLogWrite' && response.isStored;
 }
 
-/** Returns an empty object for details that are no JSON object: a client with all permissions can write any bytes. */
+/**
+ * Returns an empty object for details that are no JSON object: a client with all permissions can write any
+ * bytes.
+ */
 export function parseEventDetails({ details }: EventLogRecord): object {
   try {
     const parsed: unknown = JSON.parse(Buffer.from(details).toString());

@@ -1,15 +1,15 @@
 /**
- * Records each outage in the event log: from the last sign of a working leader until a leader serves again. A leadership
- * transfer is no outage.
+ * Records each outage in the event log: from the last sign of a working leader until a leader serves again. A
+ * leadership transfer is no outage.
  *
- * A node that hears no leader cannot tell whether the cluster is down or the node is partitioned. Cluster time tells it
- * afterwards, because it advances only while a leader has a majority (cluster-clock.ts):
+ * A node that hears no leader cannot tell whether the cluster is down or the node is partitioned. Cluster
+ * time tells it afterwards, because it advances only while a leader has a majority (cluster-clock.ts):
  *
  *   outage = time on this node's clock − advance of cluster time
  *
- * The new leader records what it has measured. If it was started during the outage, it records an outage of unknown
- * length. A follower adds its own record if it has measured much more than the event log shows, and `quorate report`
- * prefers the longest record for the same terms (cli/drill/failovers.ts).
+ * The new leader records what it has measured. If it was started during the outage, it records an outage of
+ * unknown length. A follower adds its own record if it has measured much more than the event log shows, and
+ * `quorate report` prefers the longest record for the same terms (cli/drill/failovers.ts).
  */
 
 import type { FailoverRecord as ReportedFailover } from '../../../admin/event-log.ts';
@@ -26,11 +26,17 @@ import type { Logger } from '../host/logger.ts';
 import type { HostClock } from '../host/node-host.ts';
 
 const TIMEOUT_MS = 10_000;
-/** The pause before a failed request is retried. A follower also gives the leader this long to store its record. */
+/**
+ * The pause before a failed request is retried. A follower also gives the leader this long to store its
+ * record.
+ */
 const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 5;
 const MAX_UNSTORED = 16;
-/** Cluster time may fall behind by this much without an outage, and the measurements of two nodes may differ by it. */
+/**
+ * Cluster time may fall behind by this much without an outage, and the measurements of two nodes may differ
+ * by it.
+ */
 const TOLERANCE_MS = 2_000;
 /** The share by which the speed of two nodes' clocks may differ. */
 const CLOCK_DRIFT = 0.001;
@@ -65,7 +71,10 @@ interface Observation {
 interface UnstoredOutage {
   readonly atMs: number;
   readonly details: FailoverRecord;
-  /** A follower's record is stored only if the event log lacks more than this of the outage; null for the leader's. */
+  /**
+   * A follower's record is stored only if the event log lacks more than this of the outage; null for the
+   * leader's.
+   */
   readonly toleranceMs: Millis | null;
   attempts: number;
 }
@@ -117,7 +126,10 @@ export class FailoverRecorder {
     return true;
   }
 
-  /** Defers `work` with a timer, because no request may begin within a turn. `work` resolves with the pause after it. */
+  /**
+   * Defers `work` with a timer, because no request may begin within a turn. `work` resolves with the pause
+   * after it.
+   */
   #begin(work: () => Promise<Millis>): void {
     const { clock, log } = this.#node;
     const pause = (ms: Millis): void => {
@@ -182,7 +194,10 @@ function observationOf({ raft, machine, loop }: ObservedRuntime, at: Millis): Ob
   return { leader, term, at, clusterTimeMs: Math.max(raft.clusterTimeMs, machine.clusterTimeMs) };
 }
 
-/** Returns for how long no leader worked. Cluster time goes back if a majority was restarted, which counts as no advance. */
+/**
+ * Returns for how long no leader worked. Cluster time goes back if a majority was restarted, which counts as
+ * no advance.
+ */
 function outageBetween(earlier: Observation, later: Observation): Millis {
   return Math.max(0, later.at - earlier.at - Math.max(0, later.clusterTimeMs - earlier.clusterTimeMs));
 }
@@ -208,7 +223,10 @@ function describeOutage({ served, lostAt, elected, servedAt }: OutageTimes): Fai
   };
 }
 
-/** Describes the outage that was ended by the first leader that this process knows; null if the cluster is new. */
+/**
+ * Describes the outage that was ended by the first leader that this process knows; null if the cluster is
+ * new.
+ */
 function describeRestart({ raft }: ObservedRuntime, { leader, term }: Observation): FailoverRecord | null {
   const earlier = raft.termsThrough(raft.commitIndex).findLast((run) => run.term < term);
   // The log of a restored cluster begins with this term.
@@ -225,7 +243,9 @@ function describeRestart({ raft }: ObservedRuntime, { leader, term }: Observatio
   };
 }
 
-/** Whether the outage adds to the stored records. These may hold anything, because clients can write them too. */
+/**
+ * Whether the outage adds to the stored records. These may hold anything, because clients can write them too.
+ */
 function isMissingFrom(
   records: readonly Partial<FailoverRecord>[],
   { details, toleranceMs }: UnstoredOutage,

@@ -1,6 +1,6 @@
 /**
- * Logs when this node misses its leader and when it has one again. Most investigations begin with these lines. They
- * state the node's own view, because it cannot tell a lost leader from its own lost connection.
+ * Logs when this node misses its leader and when it has one again. Most investigations begin with these
+ * lines. They state the node's own view, because it cannot tell a lost leader from its own lost connection.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { Term } from '../../../raft/contract/types.ts';
@@ -20,7 +20,10 @@ export interface LeaderChange {
   readonly leader: string;
   readonly term: Term;
   readonly msAgo: Millis;
-  /** How long this node had no leader before this change; 0 if it went directly from the old leader to the new one. */
+  /**
+   * How long this node had no leader before this change; 0 if it went directly from the old leader to the new
+   * one.
+   */
   readonly leaderlessMs: Millis;
 }
 
@@ -31,20 +34,23 @@ export class LeaderChangeLog {
   #lastLeader: { readonly leader: string; readonly term: Term } | null = null;
   #lostAt: Millis | null = null;
   /**
-   * True during a leadership transfer. If the transfer fails and an ordinary election follows, this becomes false and
-   * the leader is reported as missing.
+   * True during a leadership transfer. If the transfer fails and an ordinary election follows, this becomes
+   * false and the leader is reported as missing.
    */
   #isTransfer = false;
   #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];
 
-  /** Returns the recent leader changes, the newest first. The first leader that this node knew counts as a change. */
+  /**
+   * Returns the recent leader changes, the newest first. The first leader that this node knew counts as a
+   * change.
+   */
   changes(now: Millis): readonly LeaderChange[] {
     return this.#changes.map(({ change, at }) => ({ ...change, msAgo: now - at }));
   }
 
   /**
-   * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here, because the
-   * node's `ready` log line names it.
+   * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here,
+   * because the node's `ready` log line names it.
    */
   logLeaderChange(view: LeaderView, log: Logger, now: Millis): void {
     const { term } = view;

@@ -5,8 +5,8 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Logger } from '../host/logger.ts';
 
 /**
- * The number of log lines that are kept for the console; together they need at most 50 KB. They usually cover an hour
- * or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
+ * The number of log lines that are kept for the console; together they need at most 50 KB. They usually cover
+ * an hour or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
  */
 const MAX_EVENTS = 256;
 
@@ -51,7 +51,8 @@ export class NodeEvents {
 }
 
 /**
- * Returns the string and number fields of a log line. Error objects are left out, because they may contain anything.
+ * Returns the string and number fields of a log line. Error objects are left out, because they may contain
+ * anything.
  */
 function scalarFields(data: object): NodeEvent['about'] {
   const about: Record<string, string | number> = {};

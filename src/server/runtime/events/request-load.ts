@@ -5,11 +5,14 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
-/** The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per heartbeat. */
+/**
+ * The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per
+ * heartbeat.
+ */
 const SAMPLE_MS = 1_000;
 /**
- * The number of samples that are kept: the five minutes that the console shows, plus a margin. Seconds without
- * requests are not stored.
+ * The number of samples that are kept: the five minutes that the console shows, plus a margin. Seconds
+ * without requests are not stored.
  */
 const MAX_SAMPLES = 310;
 const NO_REQUESTS: Pick<LoadSample, 'reads' | 'writes' | 'errors'> = { reads: [], writes: [], errors: 0 };
@@ -21,8 +24,8 @@ export class RequestLoad {
   #totals = NO_REQUESTS;
 
   /**
-   * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
-   * quickly when no sample is due.
+   * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must
+   * return quickly when no sample is due.
    */
   sampleIfDue(meters: NodeMetrics, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
@@ -61,8 +64,8 @@ function cumulativeCounts({ cumulative, count }: Histogram): readonly number[] {
 }
 
 /**
- * Returns how many requests each latency bucket gained between two readings of a cumulative histogram. Empty buckets at
- * the end are omitted.
+ * Returns how many requests each latency bucket gained between two readings of a cumulative histogram. Empty
+ * buckets at the end are omitted.
  */
 function between(before: readonly number[], after: readonly number[]): readonly number[] {
   const added = after.map((total, index) => total - (before[index] ?? 0));

@@ -6,9 +6,9 @@ import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 
 export interface AuditRecord {
   /**
-   * The category of the record. `admin` is an action that affects other principals or the cluster. `rejected` is a
-   * request for which the principal lacks a permission. `login` is an accepted password. `write` and `read` are requests for
-   * keys that the settings `auditWrites` and `auditReads` select.
+   * The category of the record. `admin` is an action that affects other principals or the cluster. `rejected`
+   * is a request for which the principal lacks a permission. `login` is an accepted password. `write` and
+   * `read` are requests for keys that the settings `auditWrites` and `auditReads` select.
    */
   readonly audit: 'admin' | 'rejected' | 'login' | 'write' | 'read';
   /** The principal that made the request. `*` marks a summary record for several principals. */
@@ -27,7 +27,9 @@ export interface AuditRecord {
   readonly outcome: Outcome;
   readonly code?: ErrorCode;
   readonly revision?: Revision;
-  /** The number of rejections that this record summarizes. Omitted if the record describes a single rejection. */
+  /**
+   * The number of rejections that this record summarizes. Omitted if the record describes a single rejection.
+   */
   readonly count?: number;
 }
 
@@ -35,7 +37,10 @@ export interface AuditSink {
   record(record: AuditRecord): void;
   /** The number of records that were lost, because their file could not be written fast enough. */
   readonly dropped: number;
-  /** The size of the administrative records that wait for their file; null if the records go to the log immediately. */
+  /**
+   * The size of the administrative records that wait for their file; null if the records go to the log
+   * immediately.
+   */
   readonly adminWaitingBytes: number | null;
   /** Flushes the buffered records. Resolves when they are written, or after a second at the latest. */
   stop(): Promise<void>;

@@ -4,10 +4,15 @@ import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pin
 
 import type { NodeSettings } from '../../config/settings.ts';
 
-/** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
+/**
+ * Most bytes of log lines that are buffered while standard error cannot be written. Further lines are
+ * dropped.
+ */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 
-/** The syslog priority of each level, which journald reads from a line prefix such as `<3>` (sd-daemon(3)). */
+/**
+ * The syslog priority of each level, which journald reads from a line prefix such as `<3>` (sd-daemon(3)).
+ */
 const PRIORITIES: Readonly<Record<string, number>> = { error: 3, warn: 4, info: 6, debug: 7, trace: 7 };
 
 /** `id` is absent for the backup job. */
@@ -34,8 +39,9 @@ function withPriority(line: string): string {
 }
 
 /**
- * Limits the lines that wait in `stream`. The destination of pino would block the event loop while a pipe is full, as
- * when journald hangs. `report` is called with the number of dropped lines when the reader has caught up.
+ * Limits the lines that wait in `stream`. The destination of pino would block the event loop while a pipe is
+ * full, as when journald hangs. `report` is called with the number of dropped lines when the reader has
+ * caught up.
  */
 function createBoundedDestination(stream: Writable, report: (dropped: number) => void): DestinationStream {
   let dropped = 0;

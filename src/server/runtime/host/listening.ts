@@ -46,7 +46,9 @@ export interface ClientIdentity extends Caller {
 export interface PresentedCredentials {
   readonly certificate: CertificateCheckResult;
   readonly token: string | null;
-  /** True for a request of `quorate init` to a node without rules. A node's certificate then counts as root. */
+  /**
+   * True for a request of `quorate init` to a node without rules. A node's certificate then counts as root.
+   */
   readonly isBootstrapping?: boolean;
   readonly address: string;
 }
@@ -78,7 +80,9 @@ export interface AuthenticationService {
   identify(presented: PresentedCredentials): ClientIdentity | string;
   identifyPassword(name: string, password: string, client: LoginClient): Promise<ClientIdentity | null>;
   isStillValid(identity: ClientIdentity): boolean;
-  /** Counts a request, new or still open, as a use of its credential. Returns when it must be checked again. */
+  /**
+   * Counts a request, new or still open, as a use of its credential. Returns when it must be checked again.
+   */
   keepOpen(identity: ClientIdentity): number;
   /** Tells the other nodes which login tokens are in use. Call it about once a second. */
   renewLogins(): Promise<void>;
@@ -90,9 +94,9 @@ export type AuthenticateCall = (headers: IncomingHttpHeaders) => HttpRejection |
 export interface AuthenticatedCall {
   readonly caller: Caller;
   /**
-   * Watches the sender's credentials during a long call: `end` is called when they expire or are revoked. Returns a
-   * function that stops watching, to be called when the call ends normally. Undefined if the call has no
-   * credentials.
+   * Watches the sender's credentials during a long call: `end` is called when they expire or are revoked.
+   * Returns a function that stops watching, to be called when the call ends normally. Undefined if the call
+   * has no credentials.
    */
   readonly follow: ((end: () => void) => () => void) | undefined;
 }
@@ -108,24 +112,30 @@ export interface AuthenticatedPeer {
 export interface ListenerHandlers {
   onClient(socket: FrameSocket, caller: Caller): void;
   /**
-   * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing without TLS.
+   * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing
+   * without TLS.
    */
   onPeer(socket: FrameSocket, certified?: AuthenticatedPeer): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: Caller): void;
   /** Called for each request on the metrics port. */
   readonly onMetricsRequest?: (response: ServerResponse) => void;
   /**
-   * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal that the
-   * connection itself identifies: by its certificate, or where no login is needed by its address. null if its calls need tokens.
+   * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal
+   * that the connection itself identifies: by its certificate, or where no login is needed by its address.
+   * null if its calls need tokens.
    */
   readonly onHttp2?: (socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null) => void;
-  /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
+  /**
+   * Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets.
+   */
   isOriginAllowed(origin: string): boolean;
   /** Returns true for the console of a member, whose page may do all that its user may. */
   readonly isConsole?: (origin: string, host: string | undefined) => boolean;
 }
 
-/** Adds what the etcd and HTTP adapters use. The simulator, which has no HTTP server, runs the adapters on it. */
+/**
+ * Adds what the etcd and HTTP adapters use. The simulator, which has no HTTP server, runs the adapters on it.
+ */
 export interface NodeHandlers extends ListenerHandlers {
   readonly connect: OpenConnection;
   httpClient(caller: Caller, response: EventEmitter): KvClient;

@@ -2,8 +2,8 @@ import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /**
- * The logger that a node needs. As in pino, each method takes the data first and then the message. Bytes received from
- * the network are never logged at level `info`.
+ * The logger that a node needs. As in pino, each method takes the data first and then the message. Bytes
+ * received from the network are never logged at level `info`.
  */
 export interface Logger {
   /** Logs a failure. */
@@ -16,11 +16,17 @@ export interface Logger {
   debug(data: object, message: string): void;
   /** Logs a single protocol message. */
   trace?(data: object, message: string): void;
-  /** Returns true if the log level is enabled. A logger that lacks this method gets no `debug` or `trace` messages. */
+  /**
+   * Returns true if the log level is enabled. A logger that lacks this method gets no `debug` or `trace`
+   * messages.
+   */
   isLevelEnabled?(level: string): boolean;
 }
 
-/** Returns a function that logs the reasons for decisions at this level, or undefined if the level is disabled. */
+/**
+ * Returns a function that logs the reasons for decisions at this level, or undefined if the level is
+ * disabled.
+ */
 export function createDecisionLogger(
   level: 'warn' | 'debug' | 'trace',
   log: Logger,

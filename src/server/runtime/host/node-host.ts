@@ -1,6 +1,7 @@
 /**
- * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
- * interface. `systemHost` implements it for a real machine, and the simulator has its own implementation.
+ * The node's interface to its machine: time, randomness, disk and network. The node accesses these only
+ * through this interface. `systemHost` implements it for a real machine, and the simulator has its own
+ * implementation.
  */
 
 import type { StartProblem } from '../../../admin/status.ts';
@@ -27,11 +28,13 @@ export interface NodeHost {
   /** A precise clock, only for measurements. */
   readonly preciseNow?: () => Millis;
   /**
-   * Returns the time of day in milliseconds since 1970. It is used for display, records and the expiry of credentials,
-   * never for timeouts.
+   * Returns the time of day in milliseconds since 1970. It is used for display, records and the expiry of
+   * credentials, never for timeouts.
    */
   readonly wallNow?: () => Millis;
-  /** Returns how long the event loop has been busy since the process started. If missing, the load is unknown. */
+  /**
+   * Returns how long the event loop has been busy since the process started. If missing, the load is unknown.
+   */
   readonly busyMs?: () => Millis;
   /** The version of Node.js that runs the node. */
   readonly nodejs?: string;
@@ -41,12 +44,19 @@ export interface NodeHost {
   readonly residentBytes?: () => number | null;
   /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
-  /** Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart. */
+  /**
+   * Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart.
+   */
   newProcessId(): string;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
-  /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
+  /**
+   * Records a start in the open data directory. If this is missing, the node does not know of its restarts.
+   */
   readonly recordNodeStart?: (dataDir: string) => Promise<NodeRun>;
-  /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
+  /**
+   * Finds what would stop the next start, and never rejects. If this is missing, the next start is not
+   * checked.
+   */
   readonly findStartProblems?: (run: RunningNodeInfo) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
   readAccessFile(dataDir: string): Promise<Uint8Array | null>;
@@ -57,10 +67,13 @@ export interface NodeHost {
    * connections.
    */
   readonly maxOpenFiles?: () => number | 'exhausted' | null;
-  /** Starts to measure the heap of the process for this node. If this is missing, heap usage is not monitored. */
+  /**
+   * Starts to measure the heap of the process for this node. If this is missing, heap usage is not monitored.
+   */
   readonly openHeap?: () => HeapMeter;
   /**
-   * Returns the storage for the values of a new state machine. Called for each state machine that this node creates.
+   * Returns the storage for the values of a new state machine. Called for each state machine that this node
+   * creates.
    */
   stateMemory(settings: NodeSettings): MemoryOptions;
   bind(
@@ -141,11 +154,14 @@ export interface HostClock extends Clock {
 }
 
 /**
- * Hooks with which tests and the simulator observe the node's event loop. They run inside the loop and must not change
- * any state.
+ * Hooks with which tests and the simulator observe the node's event loop. They run inside the loop and must
+ * not change any state.
  */
 export interface LoopObserver {
-  /** Called once before the event loop starts, with the last log entry that the restored state machine contains. */
+  /**
+   * Called once before the event loop starts, with the last log entry that the restored state machine
+   * contains.
+   */
   restored(last: LogPosition): void;
   /** Called before the loop handles a client's message. */
   requested(connection: number, message: ReceivedMessage): void;
@@ -155,7 +171,8 @@ export interface LoopObserver {
   /** Called after the state machine has applied the entry. */
   applied(entry: Entry): void;
   /**
-   * Called when a read is served from the current state. `ageMs` is the staleness of that state, or -1 if unknown.
+   * Called when a read is served from the current state. `ageMs` is the staleness of that state, or -1 if
+   * unknown.
    */
   read(level: ReadLevel, ageMs: Millis): void;
   /** Called at the end of each event-loop turn, before queued messages are sent. */
@@ -172,7 +189,9 @@ export interface HeapMeter {
   readonly limitBytes: number;
   /** Returns the bytes in use on the heap, including garbage that is not collected yet. */
   usedBytes(): number;
-  /** Returns the heap size after the last full garbage collection, and the number of full collections so far. */
+  /**
+   * Returns the heap size after the last full garbage collection, and the number of full collections so far.
+   */
   lastFullGc(): FullGcStats;
   /** Begins a full garbage collection, unless one is in progress. */
   collect(): void;
@@ -186,7 +205,10 @@ export interface FullGcStats {
 
 export interface ScrubSchedule {
   readonly bytesPerSecond: number;
-  /** The delay between the start of the node and the first scrub (a background check of the disk for corrupt data). */
+  /**
+   * The delay between the start of the node and the first scrub (a background check of the disk for corrupt
+   * data).
+   */
   readonly initialDelayMs: Millis;
   /** The pause after a scrub (a background check of the disk) that found no corruption. */
   readonly intervalMs: Millis;

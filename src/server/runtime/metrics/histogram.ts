@@ -1,8 +1,8 @@
 import type { Millis } from '../../../base/clock.ts';
 
 /**
- * The upper bounds of the histogram's buckets, in ms. They range from the latency of a fast disk to the longest
- * timeout. Durations are measured in whole milliseconds.
+ * The upper bounds of the histogram's buckets, in ms. They range from the latency of a fast disk to the
+ * longest timeout. Durations are measured in whole milliseconds.
  */
 export const BUCKETS_MS: readonly Millis[] = [
   1, 2, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000,

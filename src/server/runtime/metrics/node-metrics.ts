@@ -17,8 +17,8 @@ export type RequestEvent =
   | { readonly code: ErrorCode };
 
 /**
- * The counters and histograms of one `NodeRuntime`. They restart at 0 when the node installs a snapshot from a peer,
- * because that creates a new `NodeRuntime`.
+ * The counters and histograms of one `NodeRuntime`. They restart at 0 when the node installs a snapshot from
+ * a peer, because that creates a new `NodeRuntime`.
  */
 export class NodeMetrics {
   readonly writes = new Histogram();
@@ -36,7 +36,8 @@ export class NodeMetrics {
   #failedWrites = 0;
 
   /**
-   * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage times stay
+   * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage
+   * times stay
    * 0. If `channel` has subscribers, a message is published on it for each completed request.
    */
   constructor(preciseNow: () => Millis = () => 0, channel: RequestDiagnosticsChannel | null = null) {
@@ -52,7 +53,10 @@ export class NodeMetrics {
     return this.#failedWrites;
   }
 
-  /** The number of failed requests by error code. Conditional writes whose condition was false count as failed. */
+  /**
+   * The number of failed requests by error code. Conditional writes whose condition was false count as
+   * failed.
+   */
   get rejections(): ReadonlyMap<ErrorCode, number> {
     return this.#rejections;
   }
@@ -72,7 +76,10 @@ export class NodeMetrics {
     if (this.#channel?.hasSubscribers === true) this.#channel.publish({ code });
   }
 
-  /** Counts a failed operation by error code. For a transaction, uses the code of the operation in it that failed. */
+  /**
+   * Counts a failed operation by error code. For a transaction, uses the code of the operation in it that
+   * failed.
+   */
   recordFailure(failure: Failure): void {
     this.recordRejection(failure.code === 'TXN_FAILED' ? failure.cause.code : failure.code);
   }

@@ -14,7 +14,10 @@ export interface PeerTraffic {
   readonly receivedBytes: number;
   /** The messages that were dropped, because there was no connection or its backlog was too large. */
   readonly unsentMessages: number;
-  /** The times from an append to its response. A response names the newest append that it acknowledges, so a slow disk shows only in part. Only a leader measures them. */
+  /**
+   * The times from an append to its response. A response names the newest append that it acknowledges, so a
+   * slow disk shows only in part. Only a leader measures them.
+   */
   readonly roundTrips: Histogram;
 }
 

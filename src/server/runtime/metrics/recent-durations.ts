@@ -1,8 +1,8 @@
 import type { Millis } from '../../../base/clock.ts';
 
 /**
- * The number of durations kept, such as those of disk syncs. With this many, one outlier barely moves the median, but a
- * disk that has become slow raises it within seconds.
+ * The number of durations kept, such as those of disk syncs. With this many, one outlier barely moves the
+ * median, but a disk that has become slow raises it within seconds.
  */
 const MAX_SAMPLES = 32;
 /** Samples older than this are ignored, because the load may have changed since. */

@@ -8,7 +8,10 @@ interface Sample {
   readonly busyMs: Millis;
 }
 
-/** Measures which share of the last seconds the event loop was busy. It has no timer: the caller's timer samples it. */
+/**
+ * Measures which share of the last seconds the event loop was busy. It has no timer: the caller's timer
+ * samples it.
+ */
 export class RecentLoad {
   readonly #busyMs: (() => Millis) | undefined;
   #older: Sample | null = null;

@@ -1,8 +1,8 @@
 import type { Millis } from '../../../base/clock.ts';
 
 /**
- * The stages into which the work of a node's event loop is divided for timing. Time spent reading network frames or
- * inside Node.js itself is not counted in any stage.
+ * The stages into which the work of a node's event loop is divided for timing. Time spent reading network
+ * frames or inside Node.js itself is not counted in any stage.
  */
 export const STAGES = ['step', 'persist', 'apply', 'send', 'snapshot'] as const;
 export type LoopStage = (typeof STAGES)[number];
@@ -20,8 +20,8 @@ export class StageTimer {
   }
 
   /**
-   * Starts timing `stage`, and returns the previous stage. When the work is done, call `enter` again with the returned
-   * stage.
+   * Starts timing `stage`, and returns the previous stage. When the work is done, call `enter` again with the
+   * returned stage.
    */
   enter(stage: LoopStage | null): LoopStage | null {
     const now = this.#now();

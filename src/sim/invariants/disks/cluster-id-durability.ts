@@ -1,7 +1,7 @@
 /**
- * Invariant: a data directory never forgets which cluster it has joined. A node must sync the genesis record (the
- * cluster id and the first voters) before it votes. A node that lost this record could help to bootstrap a second cluster
- * and so use its votes twice.
+ * Invariant: a data directory never forgets which cluster it has joined. A node must sync the genesis record
+ * (the cluster id and the first voters) before it votes. A node that lost this record could help to bootstrap
+ * a second cluster and so use its votes twice.
  *
  *   n1 creates the directory d1, joins cluster c, and crashes
  *   n1 opens d1, which names cluster c               allowed

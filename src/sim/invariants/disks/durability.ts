@@ -1,7 +1,8 @@
 /**
- * Invariant: after a restart, a node has everything that was durable and nothing that it never wrote (Raft dissertation
- * §3.8). Writes are ordered and atomic. So after a restart the disk must contain a prefix of the writes, and that
- * prefix must include all synced writes. In the example, #n is a write, and an entry is shown as index@term.
+ * Invariant: after a restart, a node has everything that was durable and nothing that it never wrote (Raft
+ * dissertation §3.8). Writes are ordered and atomic. So after a restart the disk must contain a prefix of the
+ * writes, and that prefix must include all synced writes. In the example, #n is a write, and an entry is
+ * shown as index@term.
  *
  *   n1 writes #1 (1@1), #2 (2@1), #3 (3@1), syncs through #2, and crashes
  *   n1 restarts with 1@1 2@1, or with 1@1 2@1 3@1    allowed

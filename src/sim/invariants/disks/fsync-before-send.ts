@@ -1,7 +1,8 @@
 /**
- * Invariant: a node sends a message only after the state that the message promises is on the node's disk (Raft figure
- * 2, "updated on stable storage before responding"; dissertation §3.8). The rule also covers vote requests and appends.
- * Without it, a node could crash, forget its term, and lead that term a second time.
+ * Invariant: a node sends a message only after the state that the message promises is on the node's disk
+ * (Raft figure 2, "updated on stable storage before responding"; dissertation §3.8). The rule also covers
+ * vote requests and appends. Without it, a node could crash, forget its term, and lead that term a second
+ * time.
  *
  *   message                promise                                          required on the sender's disk
  *   vote, append           "I am the only candidate or leader of term T"    term T, vote for itself
@@ -59,9 +60,10 @@ export class FsyncBeforeSend implements Invariant {
   }
 
   /**
-   * Checks that a follower's disk has the entries that the follower acknowledges, up to index `match`. Returns an error
-   * text, or null if the check passes. If the receiver is still the leader of the message's term, both nodes must also
-   * have the same entry at `match`. A former leader is not compared, because its log may have changed.
+   * Checks that a follower's disk has the entries that the follower acknowledges, up to index `match`.
+   * Returns an error text, or null if the check passes. If the receiver is still the leader of the message's
+   * term, both nodes must also have the same entry at `match`. A former leader is not compared, because its
+   * log may have changed.
    */
   #checkAck(sender: NodeShadow, message: Message, match: number): string | null {
     const held = sender.disk.log.termAt(match);

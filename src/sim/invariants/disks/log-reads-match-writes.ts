@@ -1,7 +1,7 @@
 /**
- * Invariant: a read of the log returns the entries that were written. A leader relies on this when it reads entries
- * from disk for a lagging follower. The check compares only index and term (shown as index@term), which identify an
- * entry because of Log Matching.
+ * Invariant: a read of the log returns the entries that were written. A leader relies on this when it reads
+ * entries from disk for a lagging follower. The check compares only index and term (shown as index@term),
+ * which identify an entry because of Log Matching.
  *
  *   n1 has 1@1 2@1 3@1 on its disk, truncates from 3, appends 3@2
  *   n1 reads from 2: 2@1 3@2                         allowed

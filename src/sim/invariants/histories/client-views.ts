@@ -1,6 +1,7 @@
 /**
- * Invariant: a client never moves silently to an earlier state or to another cluster. After it has seen a revision, its
- * writes and linearizable reads are answered by the same cluster with at least that revision, or they fail.
+ * Invariant: a client never moves silently to an earlier state or to another cluster. After it has seen a
+ * revision, its writes and linearizable reads are answered by the same cluster with at least that revision,
+ * or they fail.
  *
  *   c1a writes revision 90; older copies elect a leader; c1a reads revision 41         <- broken
  *   c1a writes revision 90; a backup is restored; c1a writes in the new cluster        <- broken
@@ -16,8 +17,9 @@ export class MonotonicClientViews {
   /** The highest revision that each client has seen. A client has one request at a time. */
   readonly #seen = new Map<string, Revision>();
   /**
-   * The origin of each later cluster, by its first revision. A restored cluster is its own origin, and a recovered cluster has that
-   * of its original cluster. Each cluster stays below the first revision of the next.
+   * The origin of each later cluster, by its first revision. A restored cluster is its own origin, and a
+   * recovered cluster has that of its original cluster. Each cluster stays below the first revision of the
+   * next.
    */
   readonly #origins = new Map<Revision, Revision>();
 

@@ -1,6 +1,6 @@
 /**
- * Invariant: a cluster begins only by `init` or by a restore. However often `init` runs, it bootstraps a second cluster
- * only if every directory of the first one was lost before the operator saw it succeed.
+ * Invariant: a cluster begins only by `init` or by a restore. However often `init` runs, it bootstraps a
+ * second cluster only if every directory of the first one was lost before the operator saw it succeed.
  *
  *   init bootstraps cluster c; n1, n2 and n3 are emptied; n1 opens a log of cluster d         <- broken
  *   init runs on n1 and n2 at once; n1 opens a log of cluster c, and n2 one of cluster d  <- broken

@@ -1,6 +1,6 @@
 /**
- * Invariant: a node keeps the entries that it knows to be committed, even if it meets another history of its cluster.
- * They may be the last copy of acknowledged writes, so only an operator may delete them.
+ * Invariant: a node keeps the entries that it knows to be committed, even if it meets another history of its
+ * cluster. They may be the last copy of acknowledged writes, so only an operator may delete them.
  *
  *   n1 has applied 3@1 "x", and then applies 3@2, or installs a snapshot that contains 3@2      <- broken
  *   n1 is the last node that has 3@1 "x", and begins a new directory by itself                  <- broken

@@ -1,7 +1,7 @@
 /**
- * Records every history that any node has applied, as a tree of entries. Within what Raft tolerates, the tree of a
- * cluster is one line. Older copies of directories can add a branch, and both branches can then use the same index and
- * term for different entries:
+ * Records every history that any node has applied, as a tree of entries. Within what Raft tolerates, the tree
+ * of a cluster is one line. Older copies of directories can add a branch, and both branches can then use the
+ * same index and term for different entries:
  *
  *   1@1 ── 2@1 ── 3@1 ── 4@2 "x"        n1
  *            └─── 3@2 ── 4@2 "y"        n2 and n3, from copies that ended at 2@1
@@ -14,7 +14,9 @@ export interface HistoryPoint {
   readonly cluster: string;
   readonly index: LogIndex;
   readonly term: Term;
-  /** The revision and cluster time after the entry. They tell two snapshots of the same index and term apart. */
+  /**
+   * The revision and cluster time after the entry. They tell two snapshots of the same index and term apart.
+   */
   readonly mark: string;
   readonly hash: number;
   readonly parent: HistoryPoint | null;
@@ -48,8 +50,8 @@ export class HistoryTree {
   }
 
   /**
-   * Returns the point of a snapshot that ends at `last`, or null if it cannot be determined. The first snapshot that is
-   * reported for a cluster is the beginning of its history.
+   * Returns the point of a snapshot that ends at `last`, or null if it cannot be determined. The first
+   * snapshot that is reported for a cluster is the beginning of its history.
    */
   findSnapshotPoint(cluster: string, { index, term }: LogPosition, mark: string): HistoryPoint | null {
     const points = this.#points.get(cluster);

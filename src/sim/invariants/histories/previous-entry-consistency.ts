@@ -1,7 +1,7 @@
 /**
- * Invariant: a node never appends to a different past. An entry that it receives and stores must follow the same entry
- * in its log as in the sender's. Log Matching says the same, but identifies entries by index and term. This check
- * compares their content, so it also holds where two histories use the same index and term.
+ * Invariant: a node never appends to a different past. An entry that it receives and stores must follow the
+ * same entry in its log as in the sender's. Log Matching says the same, but identifies entries by index and
+ * term. This check compares their content, so it also holds where two histories use the same index and term.
  *
  *   n2 has 3@2 "y" and sends 4@2 "z"
  *   n1 has 3@2 "x" and stores 4@2 "z"         <- broken

@@ -1,6 +1,6 @@
 /**
- * Invariants of a cluster that is restored from a backup. The old cluster, or an earlier restore of the same file, may
- * have given out revisions, leases and locks that the backup does not contain.
+ * Invariants of a cluster that is restored from a backup. The old cluster, or an earlier restore of the same
+ * file, may have given out revisions, leases and locks that the backup does not contain.
  *
  *   the old cluster                the restored cluster must
  *   issued revision 90             begin above 90
@@ -75,7 +75,10 @@ export class RestoreInvariants {
     }
   }
 
-  /** Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began to run. */
+  /**
+   * Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began
+   * to run.
+   */
   onExpiringKeyRead(saved: KvRecord, found: KvRecord | null, sinceMs: number): void {
     const key = Buffer.from(saved.key).toString();
     const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();

@@ -1,8 +1,8 @@
 /**
- * Records which entries are committed, according to the nodes' own reports. A node reports a commit by applying an
- * entry, or through the commit index in an append, a disk write or its status. The first report for an index determines
- * the entry at that index (as in TigerBeetle's state_checker). Separate invariant checks verify that the report was
- * correct. In the example, an entry is shown as index@term.
+ * Records which entries are committed, according to the nodes' own reports. A node reports a commit by
+ * applying an entry, or through the commit index in an append, a disk write or its status. The first report
+ * for an index determines the entry at that index (as in TigerBeetle's state_checker). Separate invariant
+ * checks verify that the report was correct. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 3 with log 1@1 2@3 3@3 and sends commit 2      ->  history 1@1 2@3, committed in term 3
  */
@@ -14,8 +14,8 @@ export class CommitHistory {
   readonly #shadows: ShadowLogs;
   readonly #terms: Term[] = [];
   /**
-   * For each term, the highest index committed in it. An entry counts as committed in the current term of the node that
-   * first reports the commit.
+   * For each term, the highest index committed in it. An entry counts as committed in the current term of the
+   * node that first reports the commit.
    */
   readonly #highest = new Map<Term, LogIndex>();
   #reporter: MemberId | null = null;
@@ -35,8 +35,8 @@ export class CommitHistory {
   }
 
   /**
-   * The term of the leader that first reported `lastIndex` as its commit index. null if that term is unknown, for
-   * example because a node applied the entry before any leader reported it.
+   * The term of the leader that first reported `lastIndex` as its commit index. null if that term is unknown,
+   * for example because a node applied the entry before any leader reported it.
    */
   get lastCommitTerm(): Term | null {
     return this.#committedIn;
@@ -80,8 +80,8 @@ export class CommitHistory {
   }
 
   /**
-   * Records the entries up to the commit index that `node` has reported. Stops early if the simulator has not yet seen
-   * all of these entries in the node's log.
+   * Records the entries up to the commit index that `node` has reported. Stops early if the simulator has not
+   * yet seen all of these entries in the node's log.
    */
   #recordCommit(node: MemberId, committed: LogIndex): void {
     if (committed <= this.lastIndex) return;

@@ -1,11 +1,12 @@
 import type { Entry, Membership } from '../../../raft/index.ts';
 
 /**
- * Calculates a 32-bit hash of a log entry's content, excluding its index and term (MurmurHash3 x86_32, Appleby, public
- * domain). 32 bits are enough, because there is no adversary.
+ * Calculates a 32-bit hash of a log entry's content, excluding its index and term (MurmurHash3 x86_32,
+ * Appleby, public domain). 32 bits are enough, because there is no adversary.
  *
- * A leader passes the same Entry object to its disk, its followers and its state machine. A small cache, keyed by log
- * index, avoids hashing that object each time. A WeakMap of all entries would cost more than the hashing.
+ * A leader passes the same Entry object to its disk, its followers and its state machine. A small cache,
+ * keyed by log index, avoids hashing that object each time. A WeakMap of all entries would cost more than the
+ * hashing.
  */
 export class PayloadHashes {
   readonly #seen: (Entry | undefined)[] = [];

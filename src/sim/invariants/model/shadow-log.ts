@@ -1,8 +1,8 @@
 import type { HardState, LogIndex, LogPosition, LogWrite, Term } from '../../../raft/index.ts';
 
 /**
- * A model of a node's log that stores only the term of each entry. That is enough, because index and term (shown as
- * index@term) identify an entry. log-matching.ts checks this property.
+ * A model of a node's log that stores only the term of each entry. That is enough, because index and term
+ * (shown as index@term) identify an entry. log-matching.ts checks this property.
  *
  *   index   1 2 3 4 5
  *   term    1 1 2 2 4     -> last is 5@4
@@ -24,8 +24,8 @@ export class ShadowLog {
   }
 
   /**
-   * Applies a write to this model of the log. Returns an error text if the index of an appended entry does not directly
-   * follow the end of the log, and null otherwise.
+   * Applies a write to this model of the log. Returns an error text if the index of an appended entry does
+   * not directly follow the end of the log, and null otherwise.
    */
   applyWrite(write: LogWrite): string | null {
     if (write.truncateFrom !== null && write.truncateFrom <= this.lastIndex) {

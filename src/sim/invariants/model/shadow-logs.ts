@@ -1,6 +1,6 @@
 /**
- * A model of each node's disk, built only from observed events. It tracks which writes the node has issued and which of
- * them are durable. The invariant checks compare the behavior of the nodes with this model.
+ * A model of each node's disk, built only from observed events. It tracks which writes the node has issued
+ * and which of them are durable. The invariant checks compare the behavior of the nodes with this model.
  *
  *   event                   model afterwards (#n is a write)
  *   persist #4, #5, #6      written = the state after #6 (the node's memory may be further ahead)
@@ -14,7 +14,9 @@ import { PerNode } from './per-node.ts';
 import { ShadowStore } from './shadow-log.ts';
 
 export class NodeShadow {
-  /** The log, term and vote after all writes that the node has issued, whether they are durable yet or not. */
+  /**
+   * The log, term and vote after all writes that the node has issued, whether they are durable yet or not.
+   */
   readonly written = new ShadowStore();
   /** The log, term and vote after only those writes that are known to be durable. */
   readonly disk = new ShadowStore();
@@ -28,14 +30,15 @@ export class NodeShadow {
   /** The value of `incarnation` (the count of process starts) when the node was last seen as leader. */
   ledIncarnation = 0;
   /**
-   * An error text if the node's disk did not contain what the node had written when it last started. Otherwise null.
+   * An error text if the node's disk did not contain what the node had written when it last started.
+   * Otherwise null.
    */
   lossError: string | null = null;
   /** The term and vote that were certainly on the disk before the last start. */
   durableBefore: HardState = { term: 0, votedFor: null };
   /**
-   * An error text if the last write was out of order or left a gap in the log, or if the log had a gap when the node
-   * started. Otherwise null.
+   * An error text if the last write was out of order or left a gap in the log, or if the log had a gap when
+   * the node started. Otherwise null.
    */
   orderError: string | null = null;
   #nextSeq = 0;
@@ -46,8 +49,8 @@ export class NodeShadow {
   }
 
   /**
-   * Returns the term of the entry at `index`. A leader may have entries in memory that it has not written yet. So for
-   * an index beyond a leader's written log, this returns the leader's own term.
+   * Returns the term of the entry at `index`. A leader may have entries in memory that it has not written
+   * yet. So for an index beyond a leader's written log, this returns the leader's own term.
    */
   termAt(index: number): Term | undefined {
     return this.written.log.termAt(index) ?? (this.isLeader ? this.ledTerm : undefined);
@@ -97,7 +100,10 @@ export class NodeShadow {
     this.ledIncarnation = this.incarnation;
   }
 
-  /** Returns whether the state found at a start equals the durable state plus some prefix of the pending writes. */
+  /**
+   * Returns whether the state found at a start equals the durable state plus some prefix of the pending
+   * writes.
+   */
   #replayPendingUntilMatch(found: HardState, terms: readonly Term[], base: LogPosition): boolean {
     const isFound = (): boolean =>
       this.disk.equals(found, terms) || this.#isResetToSnapshot(found, terms, base);
@@ -109,9 +115,9 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the restarted node has replaced its whole log with a snapshot that ends at `base`. `found` is the term and
-   * vote on its disk, and `terms` lists the term of each entry. Three conditions must hold: the old log lacked the
-   * entry `base`, the new log has no entries after `base`, and term and vote are unchanged.
+   * Whether the restarted node has replaced its whole log with a snapshot that ends at `base`. `found` is the
+   * term and vote on its disk, and `terms` lists the term of each entry. Three conditions must hold: the old
+   * log lacked the entry `base`, the new log has no entries after `base`, and term and vote are unchanged.
    */
   #isResetToSnapshot(found: HardState, terms: readonly Term[], base: LogPosition): boolean {
     const { disk } = this;

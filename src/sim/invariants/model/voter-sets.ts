@@ -1,7 +1,8 @@
 /**
- * Determines the voters of which a majority must store an entry before it may be committed. They come from the last
- * committed membership at or before the entry (Raft §6). A joint membership entry needs a majority of both the old and
- * the new voters. Later entries need only the new voters, because the old voters have agreed to the change.
+ * Determines the voters of which a majority must store an entry before it may be committed. They come from
+ * the last committed membership at or before the entry (Raft §6). A joint membership entry needs a majority
+ * of both the old and the new voters. Later entries need only the new voters, because the old voters have
+ * agreed to the change.
  *
  *   log index   … 7     8 (joint membership)    9      10 (final membership)
  *   voters      ABC     ABD and ABC             ABD    ABD
@@ -29,8 +30,8 @@ export class VoterSets {
 
   /**
    * Reads the cluster's initial voters from the log of a starting node. They replace the voters passed to the
-   * constructor, which may be out of date: a node gets a new member id if its data directory is corrupt before the
-   * cluster has formed.
+   * constructor, which may be out of date: a node gets a new member id if its data directory is corrupt
+   * before the cluster has formed.
    */
   loadInitialVoters({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#initialMembers = first.membership;
@@ -43,8 +44,8 @@ export class VoterSets {
   }
 
   /**
-   * Returns the sets of voters that commit the entry at `index`. In each set, a majority must have the entry on disk. A
-   * joint membership entry has two sets (new and old voters); any other entry has one.
+   * Returns the sets of voters that commit the entry at `index`. In each set, a majority must have the entry
+   * on disk. A joint membership entry has two sets (new and old voters); any other entry has one.
    */
   voterSetsFor(index: LogIndex): readonly (readonly MemberId[])[] {
     const last = this.#committedMemberships(0, index).at(-1);

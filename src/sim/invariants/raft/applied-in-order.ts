@@ -1,6 +1,6 @@
 /**
- * Invariant: a process applies every entry exactly once and in log order (Raft §5.3). The state machine is kept in
- * memory, so a restarted process begins again at index 1, or after the last entry of its snapshot.
+ * Invariant: a process applies every entry exactly once and in log order (Raft §5.3). The state machine is
+ * kept in memory, so a restarted process begins again at index 1, or after the last entry of its snapshot.
  *
  *   n1 applies 1, 2, 2                       <- broken: an increment counts twice
  *   n1 applies 1, 3                          <- broken: a write is missing

@@ -1,10 +1,10 @@
 /**
- * Invariant: a learner becomes a voter only after it has caught up (dissertation §4.2.1). It must have stored every
- * entry that the leader knew to be committed two seconds earlier. The leader itself allows a lag of only about half a
- * second. This check is more lenient, because the leader's clock may be slow.
+ * Invariant: a learner becomes a voter only after it has caught up (dissertation §4.2.1). It must have stored
+ * every entry that the leader knew to be committed two seconds earlier. The leader itself allows a lag of
+ * only about half a second. This check is more lenient, because the leader's clock may be slow.
  *
- * The rule protects availability, not data. A majority that includes a lagging new voter cannot commit anything until
- * that voter has received the rest of the log.
+ * The rule protects availability, not data. A majority that includes a lagging new voter cannot commit
+ * anything until that voter has received the rest of the log.
  *
  *   n1 leads, its commit index has been 9 for two seconds, and it promotes the learner n4
  *   n4 has stored 9 entries      allowed
@@ -18,13 +18,17 @@ import type { ShadowLogs } from '../model/shadow-logs.ts';
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
 /**
- * If two event-loop iterations of a node are further apart than this, the excess time counts as a process pause. The
- * check excludes pauses when it measures how far a learner lags, because a paused leader cannot check its learners.
+ * If two event-loop iterations of a node are further apart than this, the excess time counts as a process
+ * pause. The check excludes pauses when it measures how far a learner lags, because a paused leader cannot
+ * check its learners.
  */
 const GAP_MS = 100;
 
 interface CommitIndexSample {
-  /** When the sample was taken, measured in the leader's running time (`awakeMs`), which excludes process pauses. */
+  /**
+   * When the sample was taken, measured in the leader's running time (`awakeMs`), which excludes process
+   * pauses.
+   */
   readonly atMs: number;
   readonly committed: LogIndex;
 }
@@ -36,8 +40,8 @@ class NodeProgress {
   /** Samples of the leader's commit index, oldest first. Only one sample older than `LAG_MS` is kept. */
   readonly samples: CommitIndexSample[] = [];
   /**
-   * The highest index that was ever on this node's disk. It stays the same if the disk later loses data, because the
-   * leader cannot know of that loss.
+   * The highest index that was ever on this node's disk. It stays the same if the disk later loses data,
+   * because the leader cannot know of that loss.
    */
   stored: LogIndex = 0;
 }

@@ -1,10 +1,10 @@
 /**
- * Invariant: a leader counts replicas only to commit entries of its own term. Entries of earlier terms are committed
- * indirectly, together with such an entry (Raft §5.4.2).
+ * Invariant: a leader counts replicas only to commit entries of its own term. Entries of earlier terms are
+ * committed indirectly, together with such an entry (Raft §5.4.2).
  *
- * A violation rarely loses an entry: figure 8 of the paper needs five nodes, four elections and a rare order of events.
- * So this check does not wait for a lost entry. It fails as soon as a leader advances the cluster's commit index to an
- * entry of an earlier term. In the example, an entry is shown as index@term.
+ * A violation rarely loses an entry: figure 8 of the paper needs five nodes, four elections and a rare order
+ * of events. So this check does not wait for a lost entry. It fails as soon as a leader advances the
+ * cluster's commit index to an entry of an earlier term. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 4, its log is 1@1 2@2 3@4, all on three of five disks
  *   n1 reports 3 as committed   allowed, and 2@2 with it

@@ -1,13 +1,14 @@
 /**
- * Invariant: when an entry is first reported as committed, it is on the disks of a majority of the voters (Raft §5.3).
- * The majority need not include the leader (dissertation §3.5 and §10.2.1). voter-sets.ts determines the voters.
+ * Invariant: when an entry is first reported as committed, it is on the disks of a majority of the voters
+ * (Raft §5.3). The majority need not include the leader (dissertation §3.5 and §10.2.1). voter-sets.ts
+ * determines the voters.
  *
- * The check looks at the disks, not at the acknowledgements. So it detects a sync that was reported too early and a
- * majority that was counted wrongly. It also detects a node that starts with a stored commit index that the cluster
- * never reached; that node would serve uncommitted data.
+ * The check looks at the disks, not at the acknowledgements. So it detects a sync that was reported too early
+ * and a majority that was counted wrongly. It also detects a node that starts with a stored commit index that
+ * the cluster never reached; that node would serve uncommitted data.
  *
- * After a voter's disk is wiped, the node rejoins under a new member id. The check still counts the old member id as
- * having its former entries. In the example, an entry is shown as index@term.
+ * After a voter's disk is wiped, the node rejoins under a new member id. The check still counts the old
+ * member id as having its former entries. In the example, an entry is shown as index@term.
  *
  *   disks   n1 1@1 2@1 3@1    n2 1@1 2@1    n3 1@1
  *   n1 sends commit 2       allowed: n1 and n2 have 2@1
@@ -49,8 +50,8 @@ export class CommittedOnQuorum implements Invariant {
   }
 
   /**
-   * Checks that a quorum has stored the newest committed entry and each newly committed membership entry. By Log
-   * Matching, a node that has one of these entries also has all earlier entries.
+   * Checks that a quorum has stored the newest committed entry and each newly committed membership entry. By
+   * Log Matching, a node that has one of these entries also has all earlier entries.
    */
   #checkNewCommits(nowMs: number): void {
     const { lastIndex } = this.#history;
@@ -73,8 +74,8 @@ export class CommittedOnQuorum implements Invariant {
   }
 
   /**
-   * Checks that a quorum has the entry at `index` on disk, and returns null if so. Otherwise returns the set of voters
-   * that lacks a majority, and those of its voters that do have the entry.
+   * Checks that a quorum has the entry at `index` on disk, and returns null if so. Otherwise returns the set
+   * of voters that lacks a majority, and those of its voters that do have the entry.
    */
   #findMissingQuorum(index: LogIndex): MissingQuorum | null {
     const term = this.#history.termAt(index) ?? 0;

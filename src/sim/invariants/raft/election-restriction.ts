@@ -1,10 +1,11 @@
 /**
- * Invariant: a node votes only for a candidate whose log is at least as up to date as its own (Raft §5.4.1). Leader
- * Completeness depends on this rule. The check detects the wrong vote itself, even if no entry is lost as a result.
+ * Invariant: a node votes only for a candidate whose log is at least as up to date as its own (Raft §5.4.1).
+ * Leader Completeness depends on this rule. The check detects the wrong vote itself, even if no entry is lost
+ * as a result.
  *
- * The check takes the end of the candidate's log from its vote request. For the voter, it uses only the entries written
- * before the vote. If the disk write that stores the vote also truncates the log, the truncated entries are left out.
- * In the example, an entry is shown as index@term.
+ * The check takes the end of the candidate's log from its vote request. For the voter, it uses only the
+ * entries written before the vote. If the disk write that stores the vote also truncates the log, the
+ * truncated entries are left out. In the example, an entry is shown as index@term.
  *
  *   n1 asks for votes in term 3, its log ends at 4@1
  *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"

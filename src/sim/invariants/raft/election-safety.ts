@@ -1,8 +1,8 @@
 /**
  * Election Safety: at most one leader can be elected in a given term (Raft §5.2, figure 3).
  *
- * A restarted node counts as a different leader. It must not lead the same term again, because it may have forgotten
- * entries that it sent before the restart.
+ * A restarted node counts as a different leader. It must not lead the same term again, because it may have
+ * forgotten entries that it sent before the restart.
  *
  *   n1 reports itself as leader of term 2
  *   n3 sends an append of term 2       <- broken: n2's vote was counted twice

@@ -1,9 +1,10 @@
 /**
- * Leader Append-Only: a leader never overwrites or deletes entries in its log; it only appends (Raft §5.3, figure 3).
+ * Leader Append-Only: a leader never overwrites or deletes entries in its log; it only appends (Raft §5.3,
+ * figure 3).
  *
- * The rule holds for the whole term, even after the leader has stepped down or restarted. The term has no other leader,
- * so no message can make the node truncate its log before the next term. Every entry that the node appends must have
- * the term that it led. In the example, an entry is shown as index@term.
+ * The rule holds for the whole term, even after the leader has stepped down or restarted. The term has no
+ * other leader, so no message can make the node truncate its log before the next term. Every entry that the
+ * node appends must have the term that it led. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 2, its log is 1@1 2@2 3@2
  *   n1 writes "truncate from 3"                  <- broken

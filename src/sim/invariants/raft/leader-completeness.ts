@@ -1,9 +1,10 @@
 /**
- * Leader Completeness: if an entry is committed in a given term, it is present in the logs of the leaders of all later
- * terms (Raft §5.4, figure 3).
+ * Leader Completeness: if an entry is committed in a given term, it is present in the logs of the leaders of
+ * all later terms (Raft §5.4, figure 3).
  *
- * The check runs when a node is first seen to lead a term. It looks only for the highest entry committed in earlier
- * terms, because Log Matching covers the entries before it. In the example, an entry is shown as index@term.
+ * The check runs when a node is first seen to lead a term. It looks only for the highest entry committed in
+ * earlier terms, because Log Matching covers the entries before it. In the example, an entry is shown as
+ * index@term.
  *
  *   n1, leader of term 2, reports 4@2 as committed
  *   n3 becomes leader of term 3, its log ends at 3@2       <- broken: 4@2 will be overwritten

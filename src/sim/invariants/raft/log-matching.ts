@@ -1,9 +1,11 @@
 /**
- * Log Matching: if two logs contain an entry with the same index and term, they are identical up to it (Raft §5.3).
+ * Log Matching: if two logs contain an entry with the same index and term, they are identical up to it
+ * (Raft §5.3).
  *
- * The check keeps one map for the whole cluster. Wherever an entry index@term appears (in a disk write, in a message,
- * or in the log of a starting node), it must have the same content and the same predecessor. By induction over the
- * predecessors this proves Log Matching, in constant time for each entry. It also detects a term with two leaders.
+ * The check keeps one map for the whole cluster. Wherever an entry index@term appears (in a disk write, in a
+ * message, or in the log of a starting node), it must have the same content and the same predecessor. By
+ * induction over the predecessors this proves Log Matching, in constant time for each entry. It also detects
+ * a term with two leaders.
  *
  *   n1 writes 2@1 "x" after 1@1
  *   n2 writes 2@1 "y" after 1@1             <- broken: two contents
@@ -14,7 +16,10 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 import type { PayloadHashes } from '../model/payload-hash.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
-/** The entry that was seen at one index with one term. `older` links to entries of other terms at the same index. */
+/**
+ * The entry that was seen at one index with one term. `older` links to entries of other terms at the same
+ * index.
+ */
 interface EntryVersion {
   readonly term: Term;
   readonly previousTerm: Term;

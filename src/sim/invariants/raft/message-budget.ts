@@ -1,6 +1,6 @@
 /**
- * Invariant: the nodes send a limited number of messages. This detects message loops and floods. The cluster has one
- * token bucket, the budget. Each message costs 1, and these events refill the budget:
+ * Invariant: the nodes send a limited number of messages. This detects message loops and floods. The cluster
+ * has one token bucket, the budget. Each message costs 1, and these events refill the budget:
  *
  *   event                              messages added
  *   a node writes an entry             `messagesPerEntry`: an append, its response, and retransmissions
@@ -8,7 +8,8 @@
  *   a leader starts a read barrier     two rounds of appends (a read barrier confirms leadership for reads)
  *   time passes                        the heartbeats of two leaders, and the vote requests of candidates
  *
- * The budget is capped at the amount that `windowMs` of time adds, so a long quiet period cannot hide a later flood.
+ * The budget is capped at the amount that `windowMs` of time adds, so a long quiet period cannot hide a later
+ * flood.
  *
  *   3 nodes, heartbeat 50 ms, election timeout from 300 ms: 240 messages a second are allowed, and 80 are needed
  *   n1 and n2 reply to each other's responses 5 times a millisecond     <- broken within `windowMs`
@@ -22,15 +23,16 @@ export interface MessageBudgetOptions {
   /** The number of nodes that may join the cluster in addition to its initial nodes. @default 0 */
   readonly others?: number;
   /**
-   * Caps the budget of messages that the nodes may send, so that a long quiet period cannot hide a later flood. The cap
-   * is the number of messages allowed in this many milliseconds: at 240 messages a second, 2,000 ms give a cap of 480.
+   * Caps the budget of messages that the nodes may send, so that a long quiet period cannot hide a later
+   * flood. The cap is the number of messages allowed in this many milliseconds: at 240 messages a second,
+   * 2,000 ms give a cap of 480.
    * @default 2_000
    */
   readonly windowMs?: number;
   /**
-   * The number of messages that each persisted entry adds to the message budget. Raise it if the network reorders
-   * messages and each append carries only one entry: a follower then rejects all appends after a gap, and the leader
-   * must resend them.
+   * The number of messages that each persisted entry adds to the message budget. Raise it if the network
+   * reorders messages and each append carries only one entry: a follower then rejects all appends after a
+   * gap, and the leader must resend them.
    * @default 6: an append and its response, each sent three times
    */
   readonly messagesPerEntry?: number;

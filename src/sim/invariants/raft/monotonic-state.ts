@@ -1,6 +1,6 @@
 /**
- * Invariant: a node's term, commit index and applied index never decrease, and its vote never changes within a term
- * (Raft §5.1, §5.3; LogCabin's RaftConsensusInvariants: "the vote is set at most once per term").
+ * Invariant: a node's term, commit index and applied index never decrease, and its vote never changes within
+ * a term (Raft §5.1, §5.3; LogCabin's RaftConsensusInvariants: "the vote is set at most once per term").
  *
  *   value      within a process        after a restart
  *   term       never decreases         at least what was durable

@@ -1,9 +1,9 @@
 /**
- * State Machine Safety: if a node has applied an entry at an index, no other node will ever apply a different one there
- * (Raft §5.4.3, figure 3).
+ * State Machine Safety: if a node has applied an entry at an index, no other node will ever apply a different
+ * one there (Raft §5.4.3, figure 3).
  *
- * The first node that applies an index or reports it as committed determines the expected entry at that index. In the
- * example, an entry is shown as index@term.
+ * The first node that applies an index or reports it as committed determines the expected entry at that
+ * index. In the example, an entry is shown as index@term.
  *
  *   n1 applies 5@2 "x"
  *   n2 applies 5@3 "y"       <- broken
@@ -18,7 +18,10 @@ export class StateMachineSafety implements Invariant {
   readonly eventTypes = ['applied'] as const;
   readonly #history: CommitHistory;
   readonly #hashes: PayloadHashes;
-  /** For each log index, the hash of the first entry that any node applied there. Log index 1 is at position 0. */
+  /**
+   * For each log index, the hash of the first entry that any node applied there. Log index 1 is at
+   * position 0.
+   */
   readonly #applied: (number | undefined)[] = [];
 
   constructor(history: CommitHistory, hashes: PayloadHashes) {

@@ -1,7 +1,8 @@
 /**
- * Invariant: while a majority of the nodes is healthy and connected, each of these nodes serves clients. The simulator
- * reports which nodes are healthy. It sends a probe (a write and a linearizable read) to each node that `nodesToProbe`
- * returns, and calls `onServed` when the node has answered both. A late response violates the invariant.
+ * Invariant: while a majority of the nodes is healthy and connected, each of these nodes serves clients. The
+ * simulator reports which nodes are healthy. It sends a probe (a write and a linearizable read) to each node
+ * that `nodesToProbe` returns, and calls `onServed` when the node has answered both. A late response violates
+ * the invariant.
  *
  *   healthy ── half of `withinMs`, for an election ──▶ probe is due ── the other half ──▶ probe must be answered
  *
@@ -26,9 +27,9 @@ export class Availability {
   readonly #withinMs: number;
   readonly #options: AvailabilityOptions;
   /**
-   * For each node of the healthy majority, the time at which it last answered a probe request. Until its first
-   * response, the time at which the majority formed. The node must answer the next probe within `#withinMs` of this
-   * time.
+   * For each node of the healthy majority, the time at which it last answered a probe request. Until its
+   * first response, the time at which the majority formed. The node must answer the next probe within
+   * `#withinMs` of this time.
    */
   readonly #healthySinceMs = new Map<string, number>();
 
@@ -47,8 +48,8 @@ export class Availability {
   }
 
   /**
-   * Sets the nodes of the current healthy majority; an empty list means that there is none. Restarts the deadlines of
-   * all listed nodes, because the new majority may first have to elect a leader.
+   * Sets the nodes of the current healthy majority; an empty list means that there is none. Restarts the
+   * deadlines of all listed nodes, because the new majority may first have to elect a leader.
    */
   setHealthy(nodes: readonly string[], nowMs: number): void {
     this.#healthySinceMs.clear();

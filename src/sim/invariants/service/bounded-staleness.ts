@@ -1,16 +1,17 @@
 /**
- * Invariant: the data of a bounded-staleness read is never older than the age that the read reports. If the read
- * reports `ageMs`, its state must include every entry that any node had applied `ageMs` ago, because a client may have
- * seen that entry acknowledged. The check uses the simulator's exact time, with an allowance for slow node clocks.
+ * Invariant: the data of a bounded-staleness read is never older than the age that the read reports. If the
+ * read reports `ageMs`, its state must include every entry that any node had applied `ageMs` ago, because a
+ * client may have seen that entry acknowledged. The check uses the simulator's exact time, with an allowance
+ * for slow node clocks.
  */
 import type { LogIndex } from '../../../raft/index.ts';
 import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 
 /**
- * The loop in `#trueAgeMs` stops when an iteration adds less than this many milliseconds to its estimate. The slowest
- * simulated clock loses 95 % of the time, so each iteration adds at most 0.95 times as much as the previous one. The
- * remaining error is therefore below 20 times this value.
+ * The loop in `#trueAgeMs` stops when an iteration adds less than this many milliseconds to its estimate. The
+ * slowest simulated clock loses 95 % of the time, so each iteration adds at most 0.95 times as much as the
+ * previous one. The remaining error is therefore below 20 times this value.
  */
 const TOLERANCE_MS = 0.01;
 
@@ -19,7 +20,9 @@ export class BoundedStaleness implements Invariant {
   readonly name = 'a bounded read is as fresh as it says';
   readonly eventTypes = ['applied', 'answered'] as const;
   readonly #behindMs: (fromMs: number, toMs: number) => number;
-  /** `#atMs[i]` is the time at which `#indexes[i]` was first applied on any node. Both lists are ascending. */
+  /**
+   * `#atMs[i]` is the time at which `#indexes[i]` was first applied on any node. Both lists are ascending.
+   */
   readonly #atMs: number[] = [];
   readonly #indexes: LogIndex[] = [];
 
@@ -44,9 +47,9 @@ export class BoundedStaleness implements Invariant {
   }
 
   /**
-   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. The result is
-   * `ageMs` plus the time that the clock lost. The lost time itself depends on the duration, so a loop refines the
-   * estimate.
+   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. The result
+   * is `ageMs` plus the time that the clock lost. The lost time itself depends on the duration, so a loop
+   * refines the estimate.
    */
   #trueAgeMs(ageMs: number, nowMs: number): number {
     for (let longest = ageMs; ; ) {

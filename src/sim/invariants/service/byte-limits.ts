@@ -1,6 +1,7 @@
 /**
- * Replays the committed log on a fresh state machine, to find the requests that a limit on bytes has rejected. The
- * reference model does not count bytes, and takes these failures from here. Two invariants hold meanwhile:
+ * Replays the committed log on a fresh state machine, to find the requests that a limit on bytes has
+ * rejected. The reference model does not count bytes, and takes these failures from here. Two invariants hold
+ * meanwhile:
  *
  * - All sessions together never store more than `maxAllBytes`.
  * - No request is too large for the production limits, because simulated data is far below them.

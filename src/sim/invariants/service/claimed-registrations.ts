@@ -1,6 +1,6 @@
 /**
- * Invariant: a registration is claimed at most once, by a new member with its address, and then stays with that member
- * until the member is removed. A member that awaits a promotion has no vote.
+ * Invariant: a registration is claimed at most once, by a new member with its address, and then stays with
+ * that member until the member is removed. A member that awaits a promotion has no vote.
  */
 import type { Membership } from '../../../raft/index.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

@@ -1,7 +1,7 @@
 /**
- * Invariant: equal logs produce equal states (Raft §2). After a given log index, the digest (a hash of the state
- * machine) is the same on every node and after every restart. This detects non-determinism in the state machine. In the
- * example, an entry is shown as index@term.
+ * Invariant: equal logs produce equal states (Raft §2). After a given log index, the digest (a hash of the
+ * state machine) is the same on every node and after every restart. This detects non-determinism in the state
+ * machine. In the example, an entry is shown as index@term.
  *
  *   n1 applies 7@2, digest 51ab…
  *   n2 applies 7@2, digest 90c1…      <- broken: a clock, an iteration order or a local limit has changed the result

@@ -1,15 +1,17 @@
 /**
- * Invariant: a majority with slow disks serves, with a bounded number of elections. It extends availability.ts to nodes
- * that have faults.
+ * Invariant: a majority with slow disks serves, with a bounded number of elections. It extends
+ * availability.ts to nodes that have faults.
  *
- * The precondition is a *bounded majority*: running nodes that form a majority, can all reach each other, and complete
- * every disk write within `MAX_WRITE_MS`. They have no faults except slow or periodically stalling disks. The other
- * nodes may be down, paused or isolated, or have hanging disks. A *period* lasts while these nodes, their processes
- * and their disk faults stay the same. In each period:
+ * The precondition is a *bounded majority*: running nodes that form a majority, can all reach each other, and
+ * complete every disk write within `MAX_WRITE_MS`. They have no faults except slow or periodically stalling
+ * disks. The other nodes may be down, paused or isolated, or have hanging disks. A *period* lasts while these
+ * nodes, their processes and their disk faults stay the same. In each period:
  *
- * - a client that may use any node completes a write and a linearizable read in every `impairedServiceBoundMs`;
- * - so does a client of only one of these nodes, if that node's writes take less than `stallTimeoutMs`. A slower
- *   follower sends its clients to other nodes on purpose, whenever the cluster has committed without it;
+ * - a client that may use any node completes a write and a linearizable read in every
+ *   `impairedServiceBoundMs`;
+ * - so does a client of only one of these nodes, if that node's writes take less than `stallTimeoutMs`. A
+ *   slower follower sends its clients to other nodes on purpose, whenever the cluster has committed without
+ *   it;
  * - at most `MAX_NEW_LEADERS` leaders are elected, and the term grows by at most `MAX_NEW_TERMS`.
  *
  *   n3 is down, n1 syncs in 2.5 s, and every election times out while a vote is synced     <- broken
@@ -92,7 +94,10 @@ export class ImpairedAvailability {
     this.service.setHealthy([...neverStalled.map(([node]) => node), ANY_NODE], nowMs);
   }
 
-  /** Checks the deadlines of the probes and counts the elections. Call it regularly. @throws InvariantViolation */
+  /**
+   * Checks the deadlines of the probes and counts the elections. Call it regularly.
+   * @throws InvariantViolation
+   */
   check({ term, hasLeader }: ElectionState, nowMs: number): void {
     this.service.check(nowMs);
     if (hasLeader && !(this.#first.hasLeader && term === this.#first.term)) this.#ledTerms.add(term);

@@ -1,12 +1,13 @@
 /**
  * Invariant: slow disks neither expire a lease that is being renewed, nor keep one whose holder is dead.
  *
- * - The key of a registration (`keepRegistered`) is never deleted. Its TTL is at least `RENEWED_TTL_MS`, and its holder
- *   can reach every running node. Any number of disks may take up to 5 s for a write, or hang for any time. A minority of
- *   the nodes may be down, paused or isolated. There are no other faults.
- * - A hang of a majority of the disks costs any lease at most a third of `RENEWED_TTL_MS` plus two election timeouts.
- * - An abandoned lease expires within `abandonedLeaseBoundMs` in which a bounded majority (impaired-availability.ts)
- *   keeps the same leader.
+ * - The key of a registration (`keepRegistered`) is never deleted. Its TTL is at least `RENEWED_TTL_MS`, and
+ *   its holder can reach every running node. Any number of disks may take up to 5 s for a write, or hang for
+ *   any time. A minority of the nodes may be down, paused or isolated. There are no other faults.
+ * - A hang of a majority of the disks costs any lease at most a third of `RENEWED_TTL_MS` plus two election
+ *   timeouts.
+ * - An abandoned lease expires within `abandonedLeaseBoundMs` in which a bounded majority
+ *   (impaired-availability.ts) keeps the same leader.
  *
  *   all disks hang for 14 s, and a lease of 10 s expires as the cluster recovers                    <- broken
  *   syncs take 2 s, clients write all the time, and cluster time never advances                      <- broken
@@ -36,17 +37,19 @@ export interface SteadyLeader {
 }
 
 /**
- * Returns the time within which an abandoned lease must expire. Cluster time advances by at most an election timeout
- * while the leader waits for a write (server/loop/leader/outage-tracker.ts), so slower disks slow it down in proportion.
- * In addition the leader's no-op and the expiry must be committed, and each may have to wait for the write before it.
+ * Returns the time within which an abandoned lease must expire. Cluster time advances by at most an election
+ * timeout while the leader waits for a write (server/loop/leader/outage-tracker.ts), so slower disks slow it
+ * down in proportion. In addition the leader's no-op and the expiry must be committed, and each may have to
+ * wait for the write before it.
  */
 function abandonedLeaseBoundMs({ writeMs, maxElectionTimeoutMs }: SteadyLeader): number {
   return (ABANDONED_TTL_MS + MAX_LATENESS_MS) * Math.max(1, writeMs / maxElectionTimeoutMs) + 4 * writeMs;
 }
 
 /**
- * Checks that the key of a renewed lease was never deleted. `first` is the revision that first created the key, and
- * `current` the one that created it as it is now, or null if it does not exist. @throws InvariantViolation
+ * Checks that the key of a renewed lease was never deleted. `first` is the revision that first created the
+ * key, and `current` the one that created it as it is now, or null if it does not exist. @throws
+ * InvariantViolation
  */
 export function checkRegisteredKey(first: number, current: number | null, nowMs: number): void {
   if (current === first) return;
@@ -54,11 +57,13 @@ export function checkRegisteredKey(first: number, current: number | null, nowMs:
   throw new InvariantViolation(RENEWED, null, nowMs, detail);
 }
 
-/** Adds up the time in which a majority of the disks hung, and checks that cluster time has not counted it. */
+/**
+ * Adds up the time in which a majority of the disks hung, and checks that cluster time has not counted it.
+ */
 export class DiskHangs {
   /**
-   * How much of each hang may count. An idle leader notices a hang only with the next renewal, and then counts an
-   * election timeout. So may a leader that was elected just before the hang.
+   * How much of each hang may count. An idle leader notices a hang only with the next renewal, and then
+   * counts an election timeout. So may a leader that was elected just before the hang.
    */
   readonly #countedMs: number;
   /** When the current hang began; null if there is none. */
@@ -82,7 +87,10 @@ export class DiskHangs {
     return lastedMs;
   }
 
-  /** Checks the time of an applied entry. Cluster time and the simulator's both begin at 0. @throws InvariantViolation */
+  /**
+   * Checks the time of an applied entry. Cluster time and the simulator's both begin at 0.
+   * @throws InvariantViolation
+   */
   check(clusterTimeMs: number, nowMs: number): void {
     if (clusterTimeMs <= nowMs - this.#excludedMs) return;
     const detail = `cluster time is ${clusterTimeMs} ms, although ${this.#excludedMs.toFixed(0)} ms of hanging disks must not count`;

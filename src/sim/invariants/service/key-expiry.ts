@@ -1,7 +1,7 @@
 /**
- * Invariant: a key with a time to live expires on time. No entry of the log may find a key that has been due for more
- * than a second without faults. The check measures in cluster time; lease-expiry.ts compares that with the real time.
- * workload/expiring-key-writer.ts checks that no key expires early.
+ * Invariant: a key with a time to live expires on time. No entry of the log may find a key that has been due
+ * for more than a second without faults. The check measures in cluster time; lease-expiry.ts compares that
+ * with the real time. workload/expiring-key-writer.ts checks that no key expires early.
  */
 import { createStateMachine, type StateLimits } from '../../../kv/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';

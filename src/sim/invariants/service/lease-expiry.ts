@@ -1,16 +1,18 @@
 /**
- * Invariant: a lease expires on time, at most its time to live plus one second after its last renewal. The check uses
- * the committed log and the simulator's exact time of each commit. Two kinds of time do not count:
+ * Invariant: a lease expires on time, at most its time to live plus one second after its last renewal. The
+ * check uses the committed log and the simulator's exact time of each commit. Two kinds of time do not count:
  *
  * - Time with faults, because expiring a lease needs working disks and links.
- * - Time without a working leader: between two commits of different terms, or while an entry takes long to commit.
+ * - Time without a working leader: between two commits of different terms, or while an entry takes long to
+ *   commit.
  *
  *   committed at (ms)   1,000              1,500 │ 2,300                   3,400
  *   entry               renewal, TTL 1 s   put   │ no-op of a new leader   expiry
  *
  *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
  *
- * test/property/sim/idle-leases.test.ts checks long leases through failovers in a cluster that writes nothing else.
+ * test/property/sim/idle-leases.test.ts checks long leases through failovers in a cluster that writes nothing
+ * else.
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
@@ -33,19 +35,22 @@ export interface LeaseExpiryStats {
   /** The number of leases that ended because they were not renewed. */
   readonly ended: number;
   /**
-   * The longest delay between the end of a lease's time to live and its actual expiry. Time with faults or without a
-   * working leader does not count.
+   * The longest delay between the end of a lease's time to live and its actual expiry. Time with faults or
+   * without a working leader does not count.
    */
   readonly maxLateMs: number;
 }
 
 export const MAX_LATENESS_MS = 1_000;
-/** A commit that takes longer than this, a slow disk sync plus a round trip, counts as time without a leader. */
+/**
+ * A commit that takes longer than this, a slow disk sync plus a round trip, counts as time without a leader.
+ */
 const MAX_COMMIT_MS = 400;
 
 /**
- * A lease's time to live, and the time of its last grant or renewal on two clocks. `atMs` is the simulator's time.
- * `withLeaderMs` counts only the time in which the cluster had a working leader and no faults (see `TimeWithLeader`).
+ * A lease's time to live, and the time of its last grant or renewal on two clocks. `atMs` is the simulator's
+ * time. `withLeaderMs` counts only the time in which the cluster had a working leader and no faults (see
+ * `TimeWithLeader`).
  */
 interface LeaseRenewal {
   readonly ttlMs: number;
@@ -54,8 +59,9 @@ interface LeaseRenewal {
 }
 
 /**
- * Checks that every lease in the log expired on time. `faultFreeMs` returns how much of an interval was free of faults.
- * `behindMs` returns how much time a slow leader clock may have lost in an interval. @throws InvariantViolation
+ * Checks that every lease in the log expired on time. `faultFreeMs` returns how much of an interval was free
+ * of faults. `behindMs` returns how much time a slow leader clock may have lost in an interval.
+ * @throws InvariantViolation
  */
 export function checkLeaseExpiry(
   log: readonly ProposedEntry[],

@@ -1,7 +1,7 @@
 /**
- * Invariant: the cluster recovers in time once a majority is free of faults. A violation is the absence of an event, so
- * this check needs help from the simulator. The simulator reports when faults begin and end and which nodes are healthy
- * (`core`), and it calls `check` regularly.
+ * Invariant: the cluster recovers in time once a majority is free of faults. A violation is the absence of an
+ * event, so this check needs help from the simulator. The simulator reports when faults begin and end and
+ * which nodes are healthy (`core`), and it calls `check` regularly.
  *
  *   healed ────── leaderWithinMs ────▶ all running healthy nodes follow one leader, which then stays leader
  *          ────── progressWithinMs ──▶ a client's write is acknowledged
@@ -23,8 +23,8 @@ export interface LivenessOptions {
 }
 
 /**
- * Returns the recovery deadlines: 4 election timeouts to elect a leader after the faults end, 8 to acknowledge a write,
- * and 8 for the nodes to converge after the load stops.
+ * Returns the recovery deadlines: 4 election timeouts to elect a leader after the faults end, 8 to
+ * acknowledge a write, and 8 for the nodes to converge after the load stops.
  */
 export function livenessOptions(maxElectionTimeoutMs: number): LivenessOptions {
   return {
@@ -50,7 +50,10 @@ const STABLE = 'a stable leader';
 const PROGRESS = 'progress after healing';
 // Guarantees: PARTITION-8
 const CONVERGE = 'convergence';
-/** The time allowed for the last commit to reach all nodes. It exceeds a heartbeat interval plus a normal disk sync. */
+/**
+ * The time allowed for the last commit to reach all nodes. It exceeds a heartbeat interval plus a normal disk
+ * sync.
+ */
 const IN_FLIGHT_MS = 500;
 
 export class Liveness {
@@ -72,8 +75,8 @@ export class Liveness {
   /** The highest index that any node has applied, and when that index was first reached. */
   #top = { applied: 0, atMs: 0 };
   /**
-   * The leader that was elected after the faults ended, and its term. Both must stay the same until the next fault.
-   * null until the election deadline (`leaderWithinMs`) has passed.
+   * The leader that was elected after the faults ended, and its term. Both must stay the same until the next
+   * fault. null until the election deadline (`leaderWithinMs`) has passed.
    */
   #stable: { readonly term: number; readonly leader: MemberId } | null = null;
 
@@ -81,7 +84,10 @@ export class Liveness {
     this.#options = options;
   }
 
-  /** Reports that the nodes in `core` have no faults from now on. The liveness checks apply only to these nodes. */
+  /**
+   * Reports that the nodes in `core` have no faults from now on. The liveness checks apply only to these
+   * nodes.
+   */
   onHealed(runtime: readonly MemberId[], nowMs: number): void {
     this.#healedAtMs = nowMs;
     this.#healthyNodes = runtime;
@@ -142,7 +148,8 @@ export class Liveness {
   }
 
   /**
-   * Checks the deadlines for a leader, for progress and for convergence. Call it regularly. @throws InvariantViolation
+   * Checks the deadlines for a leader, for progress and for convergence. Call it regularly.
+   * @throws InvariantViolation
    */
   check(nowMs: number): void {
     if (this.#healedAtMs === null) return;
@@ -158,8 +165,8 @@ export class Liveness {
       );
     }
     if (this.#loadStoppedAtMs !== null && nowMs - this.#loadStoppedAtMs >= convergeWithinMs) {
-      // Compare the nodes only if nothing was applied recently: the leader may still write entries of its own, such as
-      // a compaction, and the last commit may not have reached all followers yet.
+      // Compare the nodes only if nothing was applied recently: the leader may still write entries of its
+      // own, such as a compaction, and the last commit may not have reached all followers yet.
       if (nowMs - this.#top.atMs >= IN_FLIGHT_MS) this.#checkConvergence(nowMs);
     }
   }

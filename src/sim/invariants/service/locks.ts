@@ -1,7 +1,8 @@
 /**
- * Invariant: a lock gives mutual exclusion to clients that use it correctly. The check looks at the responses that
- * clients received. Each response must be consistent with everything that any client knew before the request was sent.
- * In the example, clients a and b increment a counter under the lock; 42 and 57 are their fencing tokens.
+ * Invariant: a lock gives mutual exclusion to clients that use it correctly. The check looks at the responses
+ * that clients received. Each response must be consistent with everything that any client knew before the
+ * request was sent. In the example, clients a and b increment a counter under the lock; 42 and 57 are their
+ * fencing tokens.
  *
  *   a   gets lock, 42 ── reads 7 ── is paused, its lease expires ────────────────── writes 8 with token 42
  *   b                                gets lock, 57 ── reads 7 ── writes 8 with 57   │
@@ -10,7 +11,10 @@
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
-/** The combined knowledge of all clients of the lock at one moment, based on the responses that they have received. */
+/**
+ * The combined knowledge of all clients of the lock at one moment, based on the responses that they have
+ * received.
+ */
 export interface ObservedLockState {
   /** The highest fencing token that has been granted. */
   readonly token: Revision;
@@ -41,19 +45,24 @@ export class LockChecker {
   }
 
   /**
-   * What the lock's clients have learnt from responses so far. A client saves this value before it sends a request.
-   * When it reports the response to this class, it passes the saved value as the argument `before`.
+   * What the lock's clients have learnt from responses so far. A client saves this value before it sends a
+   * request. When it reports the response to this class, it passes the saved value as the argument `before`.
    */
   get known(): ObservedLockState {
     return this.#known;
   }
 
-  /** The number of distinct fencing tokens granted, and the number of writes rejected because of a stale token. */
+  /**
+   * The number of distinct fencing tokens granted, and the number of writes rejected because of a stale
+   * token.
+   */
   get stats(): { readonly grants: number; readonly rejections: number } {
     return { grants: this.#grants, rejections: this.#rejections };
   }
 
-  /** Records that the protected prefix is fenced from now on, so that writes under it need the lock's token. */
+  /**
+   * Records that the protected prefix is fenced from now on, so that writes under it need the lock's token.
+   */
   onFencingEnabled(): void {
     this.#known = { ...this.#known, isFenced: true };
   }
@@ -66,8 +75,8 @@ export class LockChecker {
   }
 
   /**
-   * Checks a write or a lock verification that succeeded with the fencing token `token`. Throws if a newer token had
-   * been granted before the request was sent.
+   * Checks a write or a lock verification that succeeded with the fencing token `token`. Throws if a newer
+   * token had been granted before the request was sent.
    */
   onTokenAccepted(token: Revision, before: ObservedLockState): void {
     if (token < before.token) {
@@ -80,8 +89,8 @@ export class LockChecker {
   }
 
   /**
-   * Checks a write that succeeded without a valid fencing token. Throws if the key prefix already required a token when
-   * the write was sent.
+   * Checks a write that succeeded without a valid fencing token. Throws if the key prefix already required a
+   * token when the write was sent.
    */
   onUnfencedWrite(what: string, before: ObservedLockState): void {
     if (before.isFenced) this.#fail(TOKEN_REQUIRED, `${what} succeeded without a valid token`);
@@ -106,8 +115,8 @@ export class LockChecker {
   }
 
   /**
-   * Checks the final value of the lock-protected counter, and that no sequential keys (the keys of the lock's holder
-   * and waiters) are left. Call this after all leases must have expired.
+   * Checks the final value of the lock-protected counter, and that no sequential keys (the keys of the lock's
+   * holder and waiters) are left. Call this after all leases must have expired.
    */
   checkFinalState(count: number, sequentialKeys: number): void {
     this.checkCounter(count, this.#known);

@@ -1,9 +1,10 @@
 /**
- * Checks what a node's event loop promises to its callers: one response for each request, by its deadline, and an
- * orderly stop that ends. Clients cannot check this, because the SDK has its own deadlines and ignores a second response.
+ * Checks what a node's event loop promises to its callers: one response for each request, by its deadline,
+ * and an orderly stop that ends. Clients cannot check this, because the SDK has its own deadlines and ignores
+ * a second response.
  *
- * Deadlines are checked at the end of each turn, on the node's own clock. The first turn after a pause or a jump of
- * the clock must answer what has expired.
+ * Deadlines are checked at the end of each turn, on the node's own clock. The first turn after a pause or a
+ * jump of the clock must answer what has expired.
  */
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { ConnectionId } from '../../../server/runtime/contract/loop-types.ts';
@@ -26,7 +27,10 @@ interface LoopContractParts {
 
 export class LoopContract {
   readonly #parts: LoopContractParts;
-  /** The deadline of each open request. It is infinite if a response is optional: for a watch, and after a cancel. */
+  /**
+   * The deadline of each open request. It is infinite if a response is optional: for a watch, and after a
+   * cancel.
+   */
   readonly #open = new Map<ConnectionId, Map<RequestId, number>>();
   /** A lower bound for all deadlines. */
   #nextDeadlineMs = Infinity;

@@ -1,12 +1,13 @@
 /**
- * Checks two invariants of the state machine at the end of a run, by replaying the committed log on fresh instances.
+ * Checks two invariants of the state machine at the end of a run, by replaying the committed log on fresh
+ * instances.
  *
- * - Every change alters the digest (the hash of the state). Otherwise a replica that missed a change would seem equal
- *   to the others. For example, "compact to 5" must alter the digest, because it changes what can be read. This replay
- *   runs with a stopped clock, so that only requests change the state.
- * - A node keeps every change event from its oldest readable revision on. If that revision is 5, the events of 6, 7
- *   and 8 are not enough, because a watch from 5 also needs the event of 5. The expected number of events comes from
- *   a second replay, which never frees old events.
+ * - Every change alters the digest (the hash of the state). Otherwise a replica that missed a change would
+ *   seem equal to the others. For example, "compact to 5" must alter the digest, because it changes what can
+ *   be read. This replay runs with a stopped clock, so that only requests change the state.
+ * - A node keeps every change event from its oldest readable revision on. If that revision is 5, the events
+ *   of 6, 7 and 8 are not enough, because a watch from 5 also needs the event of 5. The expected number of
+ *   events comes from a second replay, which never frees old events.
  */
 
 import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
@@ -27,15 +28,15 @@ export interface ReplicaOptions {
   /** The session limits that the cluster ran with. @default the production limits */
   readonly stateLimits?: StateLimits;
   /**
-   * The state machine on which the log is replayed, with a stopped clock, to check that every change alters the digest.
-   * Defaults to a new state machine.
+   * The state machine on which the log is replayed, with a stopped clock, to check that every change alters
+   * the digest. Defaults to a new state machine.
    */
   readonly still?: StateMachine;
 }
 
 /**
- * Checks that every change alters the state machine's digest, and that each replica still has the change events of all
- * readable revisions. @throws InvariantViolation
+ * Checks that every change alters the state machine's digest, and that each replica still has the change
+ * events of all readable revisions. @throws InvariantViolation
  */
 export function checkReplicas(
   log: CommittedLog,
@@ -65,8 +66,8 @@ export function checkReplicas(
 }
 
 /**
- * Applies empty entries up to `index` - 1. The state machine needs consecutive indexes, but the recorded log omits
- * entries without requests.
+ * Applies empty entries up to `index` - 1. The state machine needs consecutive indexes, but the recorded log
+ * omits entries without requests.
  */
 export function applyEmptyEntriesBefore(machine: StateMachine, index: number): void {
   while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, FROZEN_CLOCK_MS, []);
@@ -93,15 +94,16 @@ function applyAndCheckDigest(
 }
 
 /**
- * Tracks which responses the client sessions store for deduplication. Storing a new response changes the state machine,
- * so it must also change the state digest.
+ * Tracks which responses the client sessions store for deduplication. Storing a new response changes the
+ * state machine, so it must also change the state digest.
  */
 class StoredResponses {
   readonly #numbers = new Set<string>();
 
   /**
-   * Records the requests of a log entry. Returns true if they changed what a client session stores. A session stores
-   * the first response for each sequence number, or a marker that the request with that number will never be applied.
+   * Records the requests of a log entry. Returns true if they changed what a client session stores. A session
+   * stores the first response for each sequence number, or a marker that the request with that number will
+   * never be applied.
    */
   record(requests: readonly CommittedRequest[], responses: readonly OperationResponse[]): boolean {
     const numbers = requests.flatMap((request, ordinal) => storedSequenceKeys(request, responses[ordinal]));
@@ -125,8 +127,8 @@ function storedSequenceKeys(
 }
 
 /**
- * The error codes of responses that a client session does not store. These errors reject the request's session or
- * sequence number, so its operation is never executed.
+ * The error codes of responses that a client session does not store. These errors reject the request's
+ * session or sequence number, so its operation is never executed.
  */
 const NOT_STORED: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
@@ -137,8 +139,8 @@ const NOT_STORED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Counts the change events while the log is replayed. The counts give the minimum number of events that a node must
- * keep from any given revision on.
+ * Counts the change events while the log is replayed. The counts give the minimum number of events that a
+ * node must keep from any given revision on.
  */
 class EventCounts {
   /** Maps a revision r to an upper bound on the number of change events in all revisions below r. */
@@ -147,9 +149,10 @@ class EventCounts {
   #total = 0;
 
   /**
-   * Updates the counts of change events after a log entry was applied. One entry may create several revisions, but the
-   * state machine reports only its total number of events. So the count before the entry's first revision is exact. For
-   * each later revision this method stores an upper bound, using the fact that every revision has at least one event.
+   * Updates the counts of change events after a log entry was applied. One entry may create several
+   * revisions, but the state machine reports only its total number of events. So the count before the entry's
+   * first revision is exact. For each later revision this method stores an upper bound, using the fact that
+   * every revision has at least one event.
    */
   recordAppliedEntry({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);

@@ -1,6 +1,6 @@
 /**
- * Invariant: under a placement, the leader never removes a node by itself, and a change of voters either keeps the number
- * in each zone or gives every zone exactly the number of the placement.
+ * Invariant: under a placement, the leader never removes a node by itself, and a change of voters either
+ * keeps the number in each zone or gives every zone exactly the number of the placement.
  *
  *   placement   voters before   voters after
  *   a=2,b=1     a1 a2 b1        a1 a3 b1        allowed: a spare of the same zone

@@ -1,7 +1,8 @@
 /**
- * Invariant: a watch reports exactly the committed changes. The check replays the committed log and derives the
- * expected events by comparing the state at each revision with the previous state. It uses none of the code that serves
- * watches. In the example, numbers are revisions, and "through 3" is a progress notification.
+ * Invariant: a watch reports exactly the committed changes. The check replays the committed log and derives
+ * the expected events by comparing the state at each revision with the previous state. It uses none of the
+ * code that serves watches. In the example, numbers are revisions, and "through 3" is a progress
+ * notification.
  *
  *   committed   2: a=1   3: b=1   4: a deleted     (the watch covers key a, from revision 2)
  *   reported    2: put a │ through 3 │ 4: delete a
@@ -20,7 +21,8 @@ import { InvariantViolation } from '../model/invariant.ts';
 import type { TimedEntry } from './lease-expiry.ts';
 
 /**
- * One notification that a watch has received. A 'batch' holds the events of one revision, formatted by `formatEvents`.
+ * One notification that a watch has received. A 'batch' holds the events of one revision, formatted by
+ * `formatEvents`.
  */
 export type WatchNotification =
   /** The watch begins at this revision. */
@@ -50,8 +52,8 @@ const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 const PAGE = { maxPageRecords: 1_000_000, maxPageBytes: Number.MAX_SAFE_INTEGER };
 
 /**
- * Checks that each watch received exactly the committed changes. Changes committed after the time `dueMs` may still be
- * missing. @throws InvariantViolation
+ * Checks that each watch received exactly the committed changes. Changes committed after the time `dueMs` may
+ * still be missing. @throws InvariantViolation
  */
 export function checkWatches(
   log: readonly TimedEntry[],
@@ -68,7 +70,10 @@ export function checkWatches(
   }
 }
 
-/** Describes the first difference between what a watch received and the committed changes; null if there is none. */
+/**
+ * Describes the first difference between what a watch received and the committed changes; null if there is
+ * none.
+ */
 export function findWatchMismatch(
   history: WatchHistory,
   made: readonly RevisionEvents[],
@@ -108,8 +113,8 @@ function matchesWatch({ range, filter }: WatchHistory, event: WireWatchEvent): b
 }
 
 /**
- * Returns the events of one revision as text for comparison. They are sorted, because their order within a revision is
- * not defined. If `previous` is true, the text includes each key's previous record.
+ * Returns the events of one revision as text for comparison. They are sorted, because their order within a
+ * revision is not defined. If `previous` is true, the text includes each key's previous record.
  */
 export function formatEvents(events: readonly WireWatchEvent[], previous: boolean): string {
   const words = events.map((event) => {
@@ -152,9 +157,9 @@ export function replayRevisions(
 }
 
 /**
- * Returns the state at `revision` by applying that revision's changes to `before`. This is the fallback for a revision
- * that can no longer be read, because the same log entry created and compacted it. Only here does the watch check trust
- * the state machine's own list of changes.
+ * Returns the state at `revision` by applying that revision's changes to `before`. This is the fallback for a
+ * revision that can no longer be read, because the same log entry created and compacted it. Only here does
+ * the watch check trust the state machine's own list of changes.
  */
 function applyRevisionChanges(
   { changes }: StateMachine,

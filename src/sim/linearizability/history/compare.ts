@@ -1,6 +1,6 @@
 /**
- * Compares what a client sent and received with the log and with the reference model. The comparisons walk over the
- * fields, so they need no case for each operation.
+ * Compares what a client sent and received with the log and with the reference model. The comparisons walk
+ * over the fields, so they need no case for each operation.
  */
 import type {
   Operation,
@@ -17,7 +17,9 @@ import { NOT_RECORDED } from './history.ts';
 
 type PlainObject = Readonly<Record<string, unknown>>;
 
-/** Is called if a client received the number `received` for a field that is `UNKNOWN` in the model's `owner`. */
+/**
+ * Is called if a client received the number `received` for a field that is `UNKNOWN` in the model's `owner`.
+ */
 export type OnUnknownFieldLearned = (owner: PlainObject, name: string, received: number) => void;
 
 /** The numbers that a history may leave `NOT_RECORDED`. */
@@ -85,8 +87,8 @@ function fieldsMatch(
     const other = received[name];
     if (own === other) continue;
     if (other === NOT_RECORDED && OPTIONAL.has(name) && !('code' in expected)) continue;
-    // `resume` is the key after which the next page starts. The keys may differ, because a node may choose a key that
-    // does not exist at the revision that was read.
+    // `resume` is the key after which the next page starts. The keys may differ, because a node may choose a
+    // key that does not exist at the revision that was read.
     if (name === 'resume' && own !== null && isBytes(other)) continue;
     if (!fieldsMatch(own, other, learn)) return false;
     if (own === UNKNOWN && typeof other === 'number') learn?.(expected, name, other);
@@ -107,8 +109,8 @@ export const ANY_HISTORICAL_RESULT = {
 } as const;
 
 /**
- * Whether the result of a read fits the records of the revision that it read. A node may end a page early at its own
- * size limit, but the page must then set `more` and contain at least one record.
+ * Whether the result of a read fits the records of the revision that it read. A node may end a page early at
+ * its own size limit, but the page must then set `more` and contain at least one record.
  */
 export function readMatches(
   records: RecordMap,
@@ -125,8 +127,8 @@ export function readMatches(
   if (inner.type === 'get') {
     return received.resume === null && responsesMatch(read(records, inner), received.result);
   }
-  // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page starts, or
-  // all records if `resume` is null. The page may be empty.
+  // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page
+  // starts, or all records if `resume` is null. The page may be empty.
   const last = received.resume === null ? null : bytesToText(received.resume);
   const found = recordsInRange(records, inner.range).filter(({ key }) => {
     return last === null || (inner.reverse ? bytesToText(key) >= last : bytesToText(key) <= last);

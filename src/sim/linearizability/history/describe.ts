@@ -66,7 +66,10 @@ export function describeResponse(response: OperationResponse): string {
   return [fieldsText(fields), revision].filter(Boolean).join(', ');
 }
 
-/** Formats the fields of any operation, response or failure in the order of their names, such as `by 2, key n0`. */
+/**
+ * Formats the fields of any operation, response or failure in the order of their names, such as
+ * `by 2, key n0`.
+ */
 function fieldsText(fields: object): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined);
   return given

@@ -1,11 +1,13 @@
 /**
- * Checks that a history (the recorded client operations) is well-formed. The linearizability checkers reject a
- * malformed history, because it proves nothing about the store. They also assume that the store was empty at the start,
- * but that cannot be checked here.
+ * Checks that a history (the recorded client operations) is well-formed. The linearizability checkers reject
+ * a malformed history, because it proves nothing about the store. They also assume that the store was empty
+ * at the start, but that cannot be checked here.
  */
 import type { ClientOperation, History } from './history.ts';
 
-/** The recorded history is invalid: its recorder has a bug, or its file is corrupt. The store is not at fault. */
+/**
+ * The recorded history is invalid: its recorder has a bug, or its file is corrupt. The store is not at fault.
+ */
 export class MalformedHistory extends Error {
   override readonly name = 'MalformedHistory';
 }
@@ -42,8 +44,8 @@ function checkInterval(operation: ClientOperation): void {
 }
 
 /**
- * Checks that the operations of one client do not overlap. An operation with an unknown outcome is exempt, because the
- * client may have given up on it at any time.
+ * Checks that the operations of one client do not overlap. An operation with an unknown outcome is exempt,
+ * because the client may have given up on it at any time.
  */
 function checkOneAtATime(own: ClientOperation[]): void {
   own.sort((a, b) => a.callMs - b.callMs || endOf(a) - endOf(b));

@@ -1,6 +1,6 @@
 /**
- * A sequential model of a counter for the linearizability search. The operations are add and read. The output of both
- * is the counter's resulting value, or null if it was not recorded.
+ * A sequential model of a counter for the linearizability search. The operations are add and read. The output
+ * of both is the counter's resulting value, or null if it was not recorded.
  */
 import type { Model } from './model.ts';
 

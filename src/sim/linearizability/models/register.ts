@@ -1,4 +1,6 @@
-/** A model of a single register with read, write and compare-and-set, for checking histories of other systems. */
+/**
+ * A model of a single register with read, write and compare-and-set, for checking histories of other systems.
+ */
 import type { Model } from './model.ts';
 
 export type RegisterInput =

@@ -1,13 +1,14 @@
 /**
- * Lets the linearizability search use the reference model of the store (sim/model). The search sees only one group of
- * keys and does not rely on the order of revisions, so its states are incomplete:
+ * Lets the linearizability search use the reference model of the store (sim/model). The search sees only one
+ * group of keys and does not rely on the order of revisions, so its states are incomplete:
  *
  * - **The store's revision** is taken from each response, and serves only as the label of a change.
- * - **A write without a response** gives its records the revision `UNKNOWN`. The search guesses the result of a
- *   comparison with it. It learns the number from the first response that shows it, and later ones must agree.
+ * - **A write without a response** gives its records the revision `UNKNOWN`. The search guesses the result of
+ *   a comparison with it. It learns the number from the first response that shows it, and later ones must
+ *   agree.
  * - **Earlier revisions** are missing, so a transaction's read of one may have any result.
- * - **A lease without keys** ends when a response first reports that it is gone. Its end changes no key, so the search
- *   does not treat it as an operation.
+ * - **A lease without keys** ends when a response first reports that it is gone. Its end changes no key, so
+ *   the search does not treat it as an operation.
  *
  *   put answered with revision 7   modified 7, created 7, version 1
  *   put without a response         modified ?, created 7, version 2
@@ -39,7 +40,9 @@ import type { Model, TimedCall } from './model.ts';
 
 export interface StoreInput {
   readonly call: ClientOperation;
-  /** For a write with an unknown outcome: the response that it got according to the log, if there is a log. */
+  /**
+   * For a write with an unknown outcome: the response that it got according to the log, if there is a log.
+   */
   readonly replayed: OperationResponse | undefined;
 }
 
@@ -107,7 +110,10 @@ function stepWrite(before: ModelState, requested: Operation, received: Operation
   return changed ?? findMatchingState(state, operation, received, received.revision);
 }
 
-/** Runs the operation at `revision` with all guesses. Returns the first state whose response agrees with `received`. */
+/**
+ * Runs the operation at `revision` with all guesses. Returns the first state whose response agrees with
+ * `received`.
+ */
 function findMatchingState(
   state: ModelState,
   operation: Operation,
@@ -125,8 +131,9 @@ function findMatchingState(
 }
 
 /**
- * Applies a write whose outcome is unknown, with the first guesses that let it change something. Returns null if there
- * are none. The search also tries to leave the write out, which covers the guesses with which it fails.
+ * Applies a write whose outcome is unknown, with the first guesses that let it change something. Returns null
+ * if there are none. The search also tries to leave the write out, which covers the guesses with which it
+ * fails.
  */
 function stepUnknown(state: ModelState, requested: Operation): ModelState | null {
   if (requested.type === 'leaseGrant' && requested.id === NO_LEASE) return null;
@@ -179,8 +186,9 @@ interface RevealedRevision {
 }
 
 /**
- * Guesses the answers to the model's questions during one operation. The first run answers every question with yes, and
- * `next` steps through all other sequences of answers. With a log, revisions are known and there are few questions.
+ * Guesses the answers to the model's questions during one operation. The first run answers every question
+ * with yes, and `next` steps through all other sequences of answers. With a log, revisions are known and
+ * there are few questions.
  */
 class GuessingOracle implements Oracle {
   readonly #failure: Failure | null;
@@ -256,8 +264,9 @@ interface EncodedState {
 }
 
 /**
- * Returns a function that gives each state a text, which is equal exactly for states with equal records, leases and
- * fences. The text lists a number for each record, so that its length does not depend on the values.
+ * Returns a function that gives each state a text, which is equal exactly for states with equal records,
+ * leases and fences. The text lists a number for each record, so that its length does not depend on the
+ * values.
  */
 function createStateKeyFunction(): (state: ModelState) => string {
   const byContent = new Map<string, number>();

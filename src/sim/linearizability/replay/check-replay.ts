@@ -1,8 +1,8 @@
 /**
- * The replay checker: checks linearizability with the help of the committed log. The log gives the order of the writes,
- * and the revision in each response shows where that operation belongs in this order. The checker replays the log on
- * the reference model (sim/model), and reports every response that differs from the replayed response. It takes O(n log
- * n) time, so it can check long runs.
+ * The replay checker: checks linearizability with the help of the committed log. The log gives the order of
+ * the writes, and the revision in each response shows where that operation belongs in this order. The checker
+ * replays the log on the reference model (sim/model), and reports every response that differs from the
+ * replayed response. It takes O(n log n) time, so it can check long runs.
  *
  * The caller must pass the complete log, from the first entry until after the last operation of the history.
  */
@@ -28,7 +28,10 @@ import type { ReplayViolation } from './violation.ts';
 import { ViolationCollector } from './violation.ts';
 
 export type ReplayVerdict =
-  /** The history is linearizable. `slots` lists the log's requests, each with the client operation that sent it. */
+  /**
+   * The history is linearizable. `slots` lists the log's requests, each with the client operation that sent
+   * it.
+   */
   | {
       readonly type: 'legal';
       readonly slots: readonly ReplayedRequest[];
@@ -47,14 +50,18 @@ export interface ReplayOptions {
    */
   readonly maxSessions?: number;
   /**
-   * Tells which requests were rejected for the bytes that they read or return, or that their session stores. The replay
-   * does not model bytes. It checks that such a request had no effect, and that its client received this failure.
+   * Tells which requests were rejected for the bytes that they read or return, or that their session stores.
+   * The replay does not model bytes. It checks that such a request had no effect, and that its client
+   * received this failure.
    * @default no request
    */
   readonly rejectionAt?: RejectionLookup;
 }
 
-/** Returns the failure of the request at this position of the log if a limit on bytes caused it; otherwise null. */
+/**
+ * Returns the failure of the request at this position of the log if a limit on bytes caused it; otherwise
+ * null.
+ */
 export type RejectionLookup = (index: number, ordinal: number) => Failure | null;
 
 export function checkReplay(
@@ -106,8 +113,8 @@ function acknowledgedWrites(history: History): AckedWrite[] {
 }
 
 /**
- * Returns the writes and linearizable reads, each with its position in the order that the log defines. Weaker reads are
- * left out, because they need not respect real-time order.
+ * Returns the writes and linearizable reads, each with its position in the order that the log defines. Weaker
+ * reads are left out, because they need not respect real-time order.
  */
 function positionOperations(
   slots: readonly ReplayedRequest[],

@@ -1,8 +1,8 @@
 /**
- * Checks reads of earlier revisions against the compact revision, which is the oldest revision that compaction has left
- * readable. A compaction creates no revision. So if a compaction ran at revision r, a read served at r may have seen
- * the old compact revision or the new compact revision. A read served at a later revision must have seen the new
- * compact revision.
+ * Checks reads of earlier revisions against the compact revision, which is the oldest revision that
+ * compaction has left readable. A compaction creates no revision. So if a compaction ran at revision r, a
+ * read served at r may have seen the old compact revision or the new compact revision. A read served at a
+ * later revision must have seen the new compact revision.
  */
 import type { Failure, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { describeOperation } from '../history/describe.ts';
@@ -35,7 +35,8 @@ function findCompactionMismatch(
       ? null
       : 'the state gives no reason for this failure';
   }
-  // A read may succeed if it asks for a revision that was not compacted yet. The current revision is always readable.
+  // A read may succeed if it asks for a revision that was not compacted yet. The current revision is always
+  // readable.
   if (
     query.type !== 'historical' ||
     query.revision >= Math.min(revision, compactRevisions.minimumAt(revision))
@@ -46,8 +47,8 @@ function findCompactionMismatch(
 }
 
 /**
- * Whether a read's failure is justified. The read must have asked for a future revision, or for a revision that a
- * compaction in the log had already removed.
+ * Whether a read's failure is justified. The read must have asked for a future revision, or for a revision
+ * that a compaction in the log had already removed.
  */
 function isJustified(
   query: CompletedRead['read']['query'],
@@ -75,8 +76,8 @@ function isJustified(
 class CompactRevisions {
   readonly #setAt = new Map<Revision, Revision>();
   /**
-   * Compaction i ran at revision `#revisions[i]` and made `#compactRevisions[i]` the oldest readable revision. Both
-   * lists are ascending.
+   * Compaction i ran at revision `#revisions[i]` and made `#compactRevisions[i]` the oldest readable
+   * revision. Both lists are ascending.
    */
   readonly #revisions: Float64Array;
   readonly #compactRevisions: readonly Revision[];
@@ -89,15 +90,16 @@ class CompactRevisions {
   }
 
   /**
-   * Whether a compaction that ran at or before `revision` made exactly `compactRevision` the oldest readable revision.
+   * Whether a compaction that ran at or before `revision` made exactly `compactRevision` the oldest readable
+   * revision.
    */
   wasSet(compactRevision: Revision, revision: Revision): boolean {
     return (this.#setAt.get(compactRevision) ?? Infinity) <= revision;
   }
 
   /**
-   * Returns the oldest readable revision at the moment when `revision` was created. Every read served at `revision` has
-   * seen the compactions up to that moment.
+   * Returns the oldest readable revision at the moment when `revision` was created. Every read served at
+   * `revision` has seen the compactions up to that moment.
    */
   minimumAt(revision: Revision): Revision {
     return this.#compactRevisions[lowerBoundOf(this.#revisions, revision) - 1] ?? 0;

@@ -1,6 +1,6 @@
 /**
- * Supports the real-time order check: of the operations that had returned by a given time, finds the one that comes
- * last in log order.
+ * Supports the real-time order check: of the operations that had returned by a given time, finds the one that
+ * comes last in log order.
  */
 import type { ClientOperation } from '../history/history.ts';
 import { lowerBoundOf } from './lower-bound.ts';
@@ -19,7 +19,10 @@ const NOTHING: LastInLogOrder = { position: -Infinity, operation: null };
 
 export class CompletedOperations {
   readonly #returns: Float64Array;
-  /** `#furthest[i]` is the operation that comes last in log order among those that had returned by `#returns[i]`. */
+  /**
+   * `#furthest[i]` is the operation that comes last in log order among those that had returned by
+   * `#returns[i]`.
+   */
   readonly #furthest: readonly LastInLogOrder[];
 
   constructor(placed: readonly PositionedOperation[]) {
@@ -32,7 +35,9 @@ export class CompletedOperations {
     });
   }
 
-  /** Returns the operation that comes last in log order among those that returned strictly before `callMs`. */
+  /**
+   * Returns the operation that comes last in log order among those that returned strictly before `callMs`.
+   */
   before(callMs: number): LastInLogOrder {
     return this.#furthest[lowerBoundOf(this.#returns, callMs) - 1] ?? NOTHING;
   }

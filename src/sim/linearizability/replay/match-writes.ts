@@ -1,6 +1,6 @@
 /**
- * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by the
- * revision in its response. The remaining requests are matched with writes whose outcome is unknown.
+ * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by
+ * the revision in its response. The remaining requests are matched with writes whose outcome is unknown.
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import { operationKey, responsesMatch, sameOperation } from '../history/compare.ts';
@@ -40,9 +40,9 @@ export function matchAcknowledged(
 }
 
 /**
- * Two equal requests can get equal responses although only the first creates the revision: an increment by 0 creates a
- * missing key. `twin` is the second, and is not matched yet. If the first can be a write with an unknown outcome that
- * began earlier, the acknowledged write is matched with `twin` instead.
+ * Two equal requests can get equal responses although only the first creates the revision: an increment by 0
+ * creates a missing key. `twin` is the second, and is not matched yet. If the first can be a write with an
+ * unknown outcome that began earlier, the acknowledged write is matched with `twin` instead.
  */
 function reassignToDuplicate(
   change: ReplayedRequest,
@@ -88,9 +88,10 @@ function matchChange(
 }
 
 /**
- * Matches an acknowledged write that created no revision with its request in the log. Returns false if no request has
- * the same operation, revision and response. The response is compared because equal requests can get different
- * responses at the same revision: leases, fences and compactions change the state without creating a revision.
+ * Matches an acknowledged write that created no revision with its request in the log. Returns false if no
+ * request has the same operation, revision and response. The response is compared because equal requests can
+ * get different responses at the same revision: leases, fences and compactions change the state without
+ * creating a revision.
  */
 function matchNoOp({ write, response }: AckedWrite, noOps: ReadonlyMap<string, ReplayedRequest[]>): boolean {
   const equal = noOps.get(noOpKey(write.operation, response)) ?? [];
@@ -102,8 +103,8 @@ function matchNoOp({ write, response }: AckedWrite, noOps: ReadonlyMap<string, R
 }
 
 /**
- * Reports a violation for a write whose response matches no request in the log. Call this after all other acknowledged
- * writes are matched, so that one wrong response causes only one violation.
+ * Reports a violation for a write whose response matches no request in the log. Call this after all other
+ * acknowledged writes are matched, so that one wrong response causes only one violation.
  */
 function reportMismatch(
   { write, response }: AckedWrite,
@@ -131,12 +132,13 @@ function reportMismatch(
 }
 
 /**
- * Checks the log's requests that remain after all acknowledged writes are matched. Each must match a client write whose
- * outcome is unknown. The exceptions are requests that nodes issue themselves, such as compactions.
+ * Checks the log's requests that remain after all acknowledged writes are matched. Each must match a client
+ * write whose outcome is unknown. The exceptions are requests that nodes issue themselves, such as
+ * compactions.
  *
- * Requests are matched in log order. If several identical writes match, the one that started first is chosen. This
- * cannot cause a false violation. A write only has to follow the operations that returned before it started, so the
- * earliest write has the fewest ordering constraints.
+ * Requests are matched in log order. If several identical writes match, the one that started first is chosen.
+ * This cannot cause a false violation. A write only has to follow the operations that returned before it
+ * started, so the earliest write has the fewest ordering constraints.
  */
 export function matchUnknown(
   history: History,

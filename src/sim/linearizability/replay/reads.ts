@@ -1,4 +1,7 @@
-/** Checks each answered read: its data must match the replayed log, and its level and revision must be as requested. */
+/**
+ * Checks each answered read: its data must match the replayed log, and its level and revision must be as
+ * requested.
+ */
 import type { Query, QueryResult, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
@@ -18,8 +21,9 @@ export interface CompletedRead {
   readonly read: RecordedReadOperation;
   readonly response: RecordedReadResponse;
   /**
-   * The revision of the returned data: the node's current revision, or the earlier revision that the read asked for.
-   * null if the read failed. A read-only transaction always has the node's current revision, even if it failed.
+   * The revision of the returned data: the node's current revision, or the earlier revision that the read
+   * asked for. null if the read failed. A read-only transaction always has the node's current revision, even
+   * if it failed.
    */
   readonly dataRevision: Revision | null;
 }
@@ -43,8 +47,8 @@ function dataRevisionOf(
   { query }: RecordedReadOperation,
   { result, revision }: RecordedReadResponse,
 ): Revision | null {
-  // A failed read shows no state, so it has no revision to check. A transaction is checked even if it failed, because
-  // its failure depends on the state at `revision`.
+  // A failed read shows no state, so it has no revision to check. A transaction is checked even if it failed,
+  // because its failure depends on the state at `revision`.
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'historical') return revision;
@@ -52,8 +56,8 @@ function dataRevisionOf(
 }
 
 /**
- * Reports a violation if the read's result differs from the replayed state. The caller must have advanced `state` to
- * the revision that was read (`shown`).
+ * Reports a violation if the read's result differs from the replayed state. The caller must have advanced
+ * `state` to the revision that was read (`shown`).
  */
 export function compareRead(
   state: ModelState,
@@ -67,9 +71,9 @@ export function compareRead(
 
 function queryMatches(state: ModelState, query: Query, received: QueryResult): boolean {
   if (query.type !== 'txn') return readMatches(state.records, query, received);
-  // The checker has to trust the compact revision in a COMPACTED error: a compaction creates no revision, so the log
-  // does not show whether it ran before or after the read. compact-revisions.ts checks that some compaction really set
-  // this value.
+  // The checker has to trust the compact revision in a COMPACTED error: a compaction creates no revision, so
+  // the log does not show whether it ran before or after the read. compact-revisions.ts checks that some
+  // compaction really set this value.
   const cause =
     received.type === 'failure' && received.failure.code === 'TXN_FAILED' ? received.failure.cause : null;
   const compactRevision = cause?.code === 'COMPACTED' ? cause.compactRevision : state.compactRevision;
@@ -92,8 +96,8 @@ export function checkReadLevel({ read, response }: CompletedRead, findings: Viol
 }
 
 /**
- * Checks that no read, at any consistency level, returns data from the future. Every write that the read reflects must
- * have been called before the read returned. `last` is the last revision of the log.
+ * Checks that no read, at any consistency level, returns data from the future. Every write that the read
+ * reflects must have been called before the read returned. `last` is the last revision of the log.
  */
 export function checkNoFutureReads(
   reads: readonly CompletedRead[],

@@ -1,5 +1,6 @@
 /**
- * Replays the committed log to compute each request's expected response and its position in the linearization order.
+ * Replays the committed log to compute each request's expected response and its position in the linearization
+ * order.
  */
 import type {
   Operation,
@@ -20,11 +21,14 @@ import type { ViolationCollector } from './violation.ts';
 export interface ReplayedLog {
   readonly slots: ReplayedRequest[];
   /**
-   * The lease expirations that deleted keys, each with its position in the linearization order. A revocation that
-   * deleted keys is listed too, if the history of client operations does not record revocations.
+   * The lease expirations that deleted keys, each with its position in the linearization order. A revocation
+   * that deleted keys is listed too, if the history of client operations does not record revocations.
    */
   readonly leaseEnds: readonly LeaseTermination[];
-  /** The final revision. It can exceed the revision of the last client request, because lease expiry deletes keys. */
+  /**
+   * The final revision. It can exceed the revision of the last client request, because lease expiry deletes
+   * keys.
+   */
   readonly revision: Revision;
 }
 
@@ -42,9 +46,9 @@ export interface LeaseTermination {
 }
 
 /**
- * Returns the position in the linearization order of the write that created `revision`. Such writes get even positions.
- * Operations that change nothing (reads, rejected writes, no-ops) get the odd position after the revision that they
- * saw. Operations with the same position may be ordered in any way.
+ * Returns the position in the linearization order of the write that created `revision`. Such writes get even
+ * positions. Operations that change nothing (reads, rejected writes, no-ops) get the odd position after the
+ * revision that they saw. Operations with the same position may be ordered in any way.
  *
  *   revision                           1    2    3
  *   the write that created it               4    6
@@ -59,9 +63,9 @@ export function positionOfRead(revision: number): number {
 }
 
 /**
- * Replays the log, and compares each read with the state at the read's revision. Some clients do not record their lease
- * operations, and `isRecorded` returns false for those kinds. The replay executes such operations but leaves them out
- * of the returned list of requests (`slots`).
+ * Replays the log, and compares each read with the state at the read's revision. Some clients do not record
+ * their lease operations, and `isRecorded` returns false for those kinds. The replay executes such operations
+ * but leaves them out of the returned list of requests (`slots`).
  */
 export function replayLog(
   log: CommittedLog,
@@ -91,7 +95,8 @@ export function replayLog(
     for (const [ordinal, whole] of requests.entries()) {
       for (const request of splitLeaseExpiry(whole)) {
         const before = state.revision;
-        // Check the reads that were served at the current revision, before the next request changes the state.
+        // Check the reads that were served at the current revision, before the next request changes the
+        // state.
         compareUpTo(before);
         const done = stepRequest(state, request, { index, term, ordinal, limits });
         ({ state } = done);
@@ -110,8 +115,8 @@ export function replayLog(
 }
 
 /**
- * Builds the record of an executed request. `before` is the store's revision before the request, so a higher revision
- * in the response means that the request changed the store.
+ * Builds the record of an executed request. `before` is the store's revision before the request, so a higher
+ * revision in the response means that the request changed the store.
  */
 function toReplayedRequest(
   done: Pick<ReplayedRequest, 'index' | 'ordinal' | 'operation' | 'response'>,

@@ -2,8 +2,8 @@ import type { Operation, OperationResponse } from '../../../kv/contract/operatio
 import type { ClientOperation } from '../history/history.ts';
 
 /**
- * One executed request from the log, with the response that the replay checker computed for it. `position` is its rank
- * in the linearization order (see `linearizationRankOfWrite`).
+ * One executed request from the log, with the response that the replay checker computed for it. `position` is
+ * its rank in the linearization order (see `linearizationRankOfWrite`).
  */
 export interface ReplayedRequest {
   readonly index: number;

@@ -1,4 +1,7 @@
-/** The names of the rules that the replay checker verifies. Keep them stable, because reports and tests use them. */
+/**
+ * The names of the rules that the replay checker verifies. Keep them stable, because reports and tests use
+ * them.
+ */
 export type ReplayInvariant =
   /** From one log entry to the next, the index increases, and the term and the timestamp never decrease. */
   | 'log in order'

@@ -1,9 +1,9 @@
 /**
  * Runs the log archive job, and restores from its directory at the end of the run with the product's code.
  *
- * While there is one history, restores are compared with historical reads on the committed log. After a fork or a
- * restore that log is not known, so the archive is only compared with itself: the log must lead from each snapshot to
- * the later ones of its range.
+ * While there is one history, restores are compared with historical reads on the committed log. After a fork
+ * or a restore that log is not known, so the archive is only compared with itself: the log must lead from
+ * each snapshot to the later ones of its range.
  */
 import { isDeepStrictEqual } from 'node:util';
 
@@ -162,7 +162,10 @@ export class ArchiveAudit {
     }
   }
 
-  /** Returns the ends of the ranges, and random revisions in them. Those inside an entry are rare, and preferred. */
+  /**
+   * Returns the ends of the ranges, and random revisions in them. Those inside an entry are rare, and
+   * preferred.
+   */
   #randomRevisions(log: readonly Entry[], ranges: readonly ArchiveRange[]): readonly Revision[] {
     const { draws, stateLimits } = this.#parts;
     const machine = createStateMachine(stateLimits);

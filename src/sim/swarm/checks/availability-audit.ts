@@ -1,7 +1,7 @@
 /**
- * Finds the healthy majority of nodes, if there is one, and sends probe requests to check that each of its nodes
- * answers clients (invariants/service/availability.ts). In runs with `auditsImpairedNodes` it also finds the majority
- * whose disks are at most slow, for impairment-audit.ts.
+ * Finds the healthy majority of nodes, if there is one, and sends probe requests to check that each of its
+ * nodes answers clients (invariants/service/availability.ts). In runs with `auditsImpairedNodes` it also
+ * finds the majority whose disks are at most slow, for impairment-audit.ts.
  */
 
 import { Availability } from '../../invariants/service/availability.ts';
@@ -14,7 +14,10 @@ import type { RunPlan } from '../plan/plan.ts';
 import { ImpairmentAudit, type ImpairmentAuditDeps } from './impairment-audit.ts';
 
 export interface AvailabilityAuditDeps extends ImpairmentAuditDeps {
-  /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
+  /**
+   * Whether a fault affects the node or the whole network. Blocked links do not count; they are checked
+   * separately.
+   */
   isImpaired(this: void, node: SimulatedNode): boolean;
   /** Whether these nodes can elect a leader and commit without the others. */
   isMajority(this: void, nodes: readonly SimulatedNode[]): boolean;
@@ -28,8 +31,9 @@ export class AvailabilityAudit {
   readonly #withinMs: number;
   readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
   /**
-   * The processes of the healthy nodes that currently form a majority. Whenever this list changes, the deadlines for
-   * answering probe requests start again. The list holds processes instead of nodes so that a restart changes it too.
+   * The processes of the healthy nodes that currently form a majority. Whenever this list changes, the
+   * deadlines for answering probe requests start again. The list holds processes instead of nodes so that a
+   * restart changes it too.
    */
   #healthy: readonly SimulatedNode['running'][] = [];
   #isOver = false;
@@ -105,9 +109,9 @@ export class AvailabilityAudit {
 }
 
 /**
- * Returns a majority of eligible nodes that can all reach each other, or an empty list if there is none. Also returns an
- * empty list if another running node has only some of its links to and from this group. The tests in test/property/sim
- * cover such partial connectivity.
+ * Returns a majority of eligible nodes that can all reach each other, or an empty list if there is none. Also
+ * returns an empty list if another running node has only some of its links to and from this group. The tests
+ * in test/property/sim cover such partial connectivity.
  */
 function connectedMajority(
   { nodes, network: { conditions }, isMajority }: AvailabilityAuditDeps,

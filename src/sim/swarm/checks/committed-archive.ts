@@ -15,7 +15,10 @@ export class CommittedArchive {
   /** The membership entries that any node has written beyond the last committed entry. */
   #proposed: readonly MembershipEntry[] = [];
 
-  /** When each entry that is not committed yet was first written, by index. A later term replaces an earlier one. */
+  /**
+   * When each entry that is not committed yet was first written, by index. A later term replaces an earlier
+   * one.
+   */
   readonly #written = new Map<LogIndex, { readonly term: Term; readonly atMs: number }>();
 
   /** All committed entries from index 1 on, each with the time at which it was first applied. */
@@ -33,14 +36,17 @@ export class CommittedArchive {
     return this.#membership?.voters ?? this.#initialMembers;
   }
 
-  /** The voters and replicas of the last committed membership. A learner that replaces a voter is not among them. */
+  /**
+   * The voters and replicas of the last committed membership. A learner that replaces a voter is not among
+   * them.
+   */
   get settledMembers(): readonly MemberId[] {
     return this.#membership === null ? this.#initialMembers : settledMembersOf(this.#membership);
   }
 
   /**
-   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. A
-   * joint membership has two lists.
+   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is
+   * committed. A joint membership has two lists.
    */
   get requiredVoterSets(): readonly (readonly MemberId[])[] {
     const proposed = this.#proposed.flatMap(({ membership }) => [membership.voters, membership.outgoing]);
@@ -62,8 +68,8 @@ export class CommittedArchive {
   }
 
   /**
-   * Stores an entry when the first node applies it, and ignores later calls for the same index. Other checks verify
-   * that all nodes apply the same entries.
+   * Stores an entry when the first node applies it, and ignores later calls for the same index. Other checks
+   * verify that all nodes apply the same entries.
    */
   add(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
@@ -78,9 +84,9 @@ export class CommittedArchive {
   }
 
   /**
-   * Records any membership that a node event contains, and returns the event. If the event is `started`, its `entries`
-   * lack the entries that the node has compacted. This method prepends them from the archive of committed entries, so
-   * that the invariant checks see the whole log.
+   * Records any membership that a node event contains, and returns the event. If the event is `started`, its
+   * `entries` lack the entries that the node has compacted. This method prepends them from the archive of
+   * committed entries, so that the invariant checks see the whole log.
    */
   observeAndFillCompacted(observation: Observation): Observation {
     if (observation.type === 'persist') {

@@ -1,4 +1,7 @@
-/** The checks at the end of a run. They examine the clients' responses, the committed log, and every node's state. */
+/**
+ * The checks at the end of a run. They examine the clients' responses, the committed log, and every node's
+ * state.
+ */
 
 import type { KvRecord, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
@@ -40,7 +43,9 @@ export interface RunRecord {
   readonly hasRecovered: boolean;
 }
 
-/** A watcher must have received every change that was committed at least this long before the end of the run. */
+/**
+ * A watcher must have received every change that was committed at least this long before the end of the run.
+ */
 const NOTIFIED_WITHIN_MS = 3_000;
 
 export interface FaultFreePeriod {
@@ -99,8 +104,8 @@ function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): nu
 }
 
 /**
- * Checks that no node has a lease or a key with a time to live left. Call this long after the last renewal and the last
- * fault.
+ * Checks that no node has a lease or a key with a time to live left. Call this long after the last renewal
+ * and the last fault.
  */
 export function checkNoLeasesRemain(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
@@ -117,8 +122,9 @@ export function checkNoLeasesRemain(nodes: readonly SimulatedNode[], nowMs: numb
 }
 
 /**
- * Checks that every node has been idle since its clients stopped at `sinceMs`. It need not be idle now, because nodes
- * make requests of their own. A distant replica asks for read indexes without a pause, so those only have to be recent.
+ * Checks that every node has been idle since its clients stopped at `sinceMs`. It need not be idle now,
+ * because nodes make requests of their own. A distant replica asks for read indexes without a pause, so those
+ * only have to be recent.
  */
 export function checkNothingPending(nodes: readonly SimulatedNode[], sinceMs: number, nowMs: number): void {
   for (const { id, running, idleAtMs, readIndexAgeMs } of nodes) {
@@ -142,8 +148,8 @@ const WAIT_QUEUE_SCAN: ScanQuery = {
 };
 
 /**
- * Checks on every node that the lock-protected counter is correct, and that no key of a lock holder or waiter is left.
- * Call this after all leases have expired. @throws InvariantViolation
+ * Checks on every node that the lock-protected counter is correct, and that no key of a lock holder or waiter
+ * is left. Call this after all leases have expired. @throws InvariantViolation
  */
 export function checkLocksReleased(nodes: readonly SimulatedNode[], checker: LockChecker): void {
   for (const { running } of nodes) {

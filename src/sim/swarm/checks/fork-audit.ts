@@ -1,10 +1,11 @@
 /**
  * Checks what must happen after a cluster has got two histories. Once all faults have ended:
  *
- * - A leader and a node of another history do not both go on if one is a member of the other's cluster. One stops.
+ * - A leader and a node of another history do not both go on if one is a member of the other's cluster. One
+ *   stops.
  * - A stopped node and the leader that lists it both raise the alarm.
- * - After the operator has emptied the stopped nodes, a majority of one history elects a leader, and all its members
- *   catch up.
+ * - After the operator has emptied the stopped nodes, a majority of one history elects a leader, and all its
+ *   members catch up.
  */
 
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
@@ -62,8 +63,9 @@ export class ForkAudit {
   }
 
   /**
-   * Ends a run. Waits until the nodes have done what they must do by themselves. Then calls `empty` for each stopped
-   * node, and waits until the cluster has recovered as far as it can. `check` must keep being called meanwhile.
+   * Ends a run. Waits until the nodes have done what they must do by themselves. Then calls `empty` for each
+   * stopped node, and waits until the cluster has recovered as far as it can. `check` must keep being called
+   * meanwhile.
    */
   async wipeForkedNodesAndWait(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
     for (let emptied = 0; ; ) {
@@ -135,7 +137,10 @@ export class ForkAudit {
     });
   }
 
-  /** Finds the members that have no vote or do not keep up. A directory of another cluster is left to the operator. */
+  /**
+   * Finds the members that have no vote or do not keep up. A directory of another cluster is left to the
+   * operator.
+   */
   #findLaggingMembers(leader: ServingNode): readonly ForkProblem[] {
     const due = this.#due.get(leader.node) ?? leader.lastCommitted;
     return this.#membersOf(leader).flatMap((node): ForkProblem[] => {
@@ -174,7 +179,9 @@ function findForkedMembers(leader: ServingNode, serving: readonly ServingNode[])
     }));
 }
 
-/** Reports a node whose history has a running majority in every membership that its nodes know, but no leader. */
+/**
+ * Reports a node whose history has a running majority in every membership that its nodes know, but no leader.
+ */
 function findLeaderlessMajority(
   { node, lastCommitted }: ServingNode,
   serving: readonly ServingNode[],

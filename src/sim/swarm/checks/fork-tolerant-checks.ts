@@ -1,4 +1,7 @@
-/** The checks that hold however many histories a cluster has. They apply from the start to the end of every run. */
+/**
+ * The checks that hold however many histories a cluster has. They apply from the start to the end of every
+ * run.
+ */
 import type { RestoredCluster } from '../../../server/restore/backups/restored-directories.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
 import { ClusterCreation, type ClusterCreationFacts } from '../../invariants/histories/cluster-creation.ts';

@@ -1,6 +1,6 @@
 /**
- * Runs the model of health (src/health) on the statuses of the simulated nodes, and compares its verdict with what the
- * simulator knows. It only observes: it draws no random number and schedules no event.
+ * Runs the model of health (src/health) on the statuses of the simulated nodes, and compares its verdict with
+ * what the simulator knows. It only observes: it draws no random number and schedules no event.
  */
 
 import { parseStatus } from '../../../admin/status.ts';
@@ -20,7 +20,9 @@ const OUTAGE_MS = 5_000;
 const FAULT_FREE_MS = 8_000;
 const DIAGNOSE_INTERVAL_MS = 1_000;
 
-/** Warnings that are true because of the plan's members, limits and clients, or that last until a person acts. */
+/**
+ * Warnings that are true because of the plan's members, limits and clients, or that last until a person acts.
+ */
 const PERSISTENT: ReadonlySet<FindingCause> = new Set([
   'two-nodes',
   'quota-reached',
@@ -41,7 +43,9 @@ export interface HealthAuditDeps {
   readonly nodes: readonly SimulatedNode[];
   readonly conditions: Pick<NetworkConditions, 'isBlocked'>;
   members(): readonly SimulatedNode[];
-  /** Whether the node has its data and is a committed member. A node may find corruption long after the fault. */
+  /**
+   * Whether the node has its data and is a committed member. A node may find corruption long after the fault.
+   */
   isIntact(this: void, node: SimulatedNode): boolean;
   /** By how much a slow clock may have fallen behind in this period. */
   clockLossMs(fromMs: number, toMs: number): number;
@@ -62,7 +66,9 @@ export class HealthAudit {
   #repairedAtMs = 0;
   #diagnosedAtMs = 0;
   #diagnoses = 0;
-  /** The false alarms of the last diagnosis. Like `doctor`, the audit ignores one that is gone a second later. */
+  /**
+   * The false alarms of the last diagnosis. Like `doctor`, the audit ignores one that is gone a second later.
+   */
   #suspected: readonly FindingCause[] = [];
 
   constructor(cluster: HealthAuditDeps) {
@@ -70,7 +76,8 @@ export class HealthAudit {
   }
 
   /**
-   * Call it regularly. `faultFreeSinceMs` is when the last fault ceased to have an effect; Infinity while faults are injected.
+   * Call it regularly. `faultFreeSinceMs` is when the last fault ceased to have an effect; Infinity while
+   * faults are injected.
    * @throws InvariantViolation
    */
   check(nowMs: number, faultFreeSinceMs: number): void {
@@ -116,7 +123,10 @@ export class HealthAudit {
     this.#suspected = verdicts.flatMap(falseAlarmsOf);
   }
 
-  /** Whether the node leads, has nothing to commit, and reaches a majority. A hanging disk counts from its first write. */
+  /**
+   * Whether the node leads, has nothing to commit, and reaches a majority. A hanging disk counts from its
+   * first write.
+   */
   #isIdleLeader(leader: SimulatedNode): boolean {
     const { nodes, conditions } = this.#cluster;
     const status = leader.isLeader && isAwake(leader) ? leader.running?.runtime?.raft.status() : undefined;
@@ -131,7 +141,10 @@ export class HealthAudit {
     return 2 * reached.filter(({ member }) => voters.includes(member)).length > voters.length;
   }
 
-  /** Returns the verdicts of an observer that reaches every member, and of one that misses each member in turn. */
+  /**
+   * Returns the verdicts of an observer that reaches every member, and of one that misses each member in
+   * turn.
+   */
   #diagnose(): readonly Verdict[] {
     const reports = this.#cluster.members().map(reportOf);
     const whole = { hidden: null, health: diagnose(buildClusterReport(reports)) };
@@ -154,7 +167,10 @@ function alarmsOf({ health }: Verdict): readonly FindingCause[] {
   );
 }
 
-/** Whether `status --check` or `doctor` passes. Only the leader knows that its commits wait, so `doctor` must reach it. */
+/**
+ * Whether `status --check` or `doctor` passes. Only the leader knows that its commits wait, so `doctor` must
+ * reach it.
+ */
 function isHealthy(verdict: Verdict): boolean {
   const { hidden, health } = verdict;
   return health.failedChecks.length === 0 || (hidden === null && alarmsOf(verdict).length === 0);

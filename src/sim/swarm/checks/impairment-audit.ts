@@ -1,7 +1,7 @@
 /**
- * The part of the availability audit that applies to nodes with faults. It probes the nodes of a bounded majority
- * (invariants/service/impaired-availability.ts), watches two leases (invariants/service/impaired-leases.ts), and counts
- * how often the preconditions were met.
+ * The part of the availability audit that applies to nodes with faults. It probes the nodes of a bounded
+ * majority (invariants/service/impaired-availability.ts), watches two leases
+ * (invariants/service/impaired-leases.ts), and counts how often the preconditions were met.
  */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
@@ -22,7 +22,9 @@ import type { ClientContext } from '../../workload/recording/simulated-client.ts
 import { ClientHost, simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { getQuery } from '../../workload/requests/keys.ts';
 
-/** What the audit counts. A slow majority is a bounded majority in which at least one disk is slow or stalls. */
+/**
+ * What the audit counts. A slow majority is a bounded majority in which at least one disk is slow or stalls.
+ */
 export const IMPAIRMENT_EVENTS = [
   'seconds with a slow majority',
   'slow majorities that outlasted their bound',
@@ -40,7 +42,10 @@ export interface ImpairmentAuditDeps extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
   /** The client address of each node as `host:port`, in the order of `nodes`. */
   readonly endpoints: readonly string[];
-  /** Returns the longest time that a disk write of the node can take. Infinity if it hangs or has another kind of fault. */
+  /**
+   * Returns the longest time that a disk write of the node can take. Infinity if it hangs or has another kind
+   * of fault.
+   */
   maxWriteMs(this: void, node: SimulatedNode): number;
   /** Returns all committed entries. */
   log(): readonly Entry[];
@@ -115,7 +120,10 @@ export class ImpairmentAudit {
     this.#leases.recordPuts(this.#cluster.log());
   }
 
-  /** Sets the nodes of the bounded majority; an empty list means that there is none. Call it whenever a fault changes. */
+  /**
+   * Sets the nodes of the bounded majority; an empty list means that there is none. Call it whenever a fault
+   * changes.
+   */
   setMajority(nodes: readonly SimulatedNode[]): void {
     const nowMs = this.#cluster.kernel.now();
     this.#trackHang(nowMs);
@@ -139,7 +147,10 @@ export class ImpairmentAudit {
     this.#period = { nodes, processes, majority, invariant, leader: null };
   }
 
-  /** Checks both invariants and sends the probes that are due. Call it regularly. @throws InvariantViolation */
+  /**
+   * Checks both invariants and sends the probes that are due. Call it regularly.
+   * @throws InvariantViolation
+   */
   check(): void {
     if (this.#isStopped) return;
     const nowMs = this.#cluster.kernel.now();
@@ -182,7 +193,10 @@ export class ImpairmentAudit {
     if (this.#hasSlowMajority) this.#count('probes served by a slow majority');
   }
 
-  /** Reads the leases from the most advanced state machine, because a client may learn of an expiry much later. */
+  /**
+   * Reads the leases from the most advanced state machine, because a client may learn of an expiry much
+   * later.
+   */
   #checkLeases(nowMs: number): void {
     const runtimes = this.#cluster.nodes.flatMap(({ running }) => running?.runtime ?? []);
     const applied = runtimes.map(({ raft }) => raft.status().lastApplied);

@@ -17,8 +17,8 @@ import type { CommittedArchive } from './committed-archive.ts';
 const JOIN_MS = 10_000;
 
 /**
- * Returns how many milliseconds a membership change may still take after the faults have ended. The result allows for
- * two elections, because the change may remove the leader that was elected first.
+ * Returns how many milliseconds a membership change may still take after the faults have ended. The result
+ * allows for two elections, because the change may remove the leader that was elected first.
  */
 export function maxMemberChangeMs(
   { spares, timing }: Pick<RunPlan, 'spares' | 'timing'>,
@@ -27,7 +27,9 @@ export function maxMemberChangeMs(
   return spares === 0 && !isRepairing ? 0 : JOIN_MS + 8 * timing.maxElectionTimeoutMs;
 }
 
-/** Returns the nodes that belong to the membership `committed`, or the cluster's initial nodes if it is null. */
+/**
+ * Returns the nodes that belong to the membership `committed`, or the cluster's initial nodes if it is null.
+ */
 export function currentMembers(
   committed: Membership | null,
   nodes: readonly SimulatedNode[],
@@ -39,8 +41,8 @@ export function currentMembers(
 }
 
 /**
- * Checks a node that has just reported that it is ready. An operator may now take down the next node, so the cluster
- * must no longer need the vote that this node replaces. @throws InvariantViolation
+ * Checks a node that has just reported that it is ready. An operator may now take down the next node, so the
+ * cluster must no longer need the vote that this node replaces. @throws InvariantViolation
  */
 export function checkReadyNodeIsVoter(
   { member }: SimulatedNode,
@@ -54,7 +56,10 @@ export function checkReadyNodeIsVoter(
   throw new InvariantViolation('a ready node has a committed vote', member, nowMs, detail);
 }
 
-/** Checks that the last committed membership is not joint, and that all its learners await a promotion. @throws InvariantViolation */
+/**
+ * Checks that the last committed membership is not joint, and that all its learners await a promotion.
+ * @throws InvariantViolation
+ */
 export function checkMemberChangesDone(committed: Membership | null, nowMs: number): void {
   if (committed === null) return;
   const { voters, outgoing, learners } = committed;

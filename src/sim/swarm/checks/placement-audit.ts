@@ -1,4 +1,7 @@
-/** The checks of a run with zones that need its nodes: the ages that they report, and where votes and leader end up. */
+/**
+ * The checks of a run with zones that need its nodes: the ages that they report, and where votes and leader
+ * end up.
+ */
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 import { formatZoneCounts } from '../../../wire/names/zones.ts';
@@ -8,7 +11,9 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { CommittedArchive } from './committed-archive.ts';
 
-/** A replica must have been connected for 10 s. Without a placement, learners are promoted one after another. */
+/**
+ * A replica must have been connected for 10 s. Without a placement, learners are promoted one after another.
+ */
 const VOTERS_WITHIN_MS = 30_000;
 /** A voter that has often failed waits up to ten minutes for the leadership. */
 const LEADER_WITHIN_MS = 630_000;
@@ -24,8 +29,8 @@ export function stalenessObservations(nodes: readonly SimulatedNode[]): readonly
 }
 
 /**
- * Runs a healed cluster until its voters match the placement and its leader is in the first zone, or until `isRequired`
- * returns false. @throws InvariantViolation
+ * Runs a healed cluster until its voters match the placement and its leader is in the first zone, or until
+ * `isRequired` returns false. @throws InvariantViolation
  */
 export async function awaitPlacement(
   { kernel, nodes }: { readonly kernel: Kernel; readonly nodes: readonly SimulatedNode[] },

@@ -1,6 +1,6 @@
 /**
- * The checks that assume one history: the invariants of Raft, liveness, and the validation of the clients' responses.
- * They apply as long as the run stays within what Raft tolerates.
+ * The checks that assume one history: the invariants of Raft, liveness, and the validation of the clients'
+ * responses. They apply as long as the run stays within what Raft tolerates.
  *
  *   intact majority ──► no majority: safety holds, but the cluster need not serve
  *          └────────────────┴──► over: a second history is possible, and the responses so far are checked
@@ -77,7 +77,8 @@ export class SingleHistoryChecks {
   }
 
   /**
-   * Whether a client's complaint is expected by now: no response without a majority, a lost update with two histories.
+   * Whether a client's complaint is expected by now: no response without a majority, a lost update with two
+   * histories.
    */
   isExpectedError(error: unknown): boolean {
     const invariant = error instanceof InvariantViolation ? error.invariant : null;
@@ -108,7 +109,10 @@ export class SingleHistoryChecks {
     this.#tolerance = { type: 'no majority' };
   }
 
-  /** Ends the checks and checks the responses so far. Later calls return the same result. @throws InvariantViolation */
+  /**
+   * Ends the checks and checks the responses so far. Later calls return the same result.
+   * @throws InvariantViolation
+   */
   finishAndRunFinalChecks(
     state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>,
     nowMs: number,

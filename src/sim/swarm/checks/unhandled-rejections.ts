@@ -1,6 +1,6 @@
 /**
- * Calls `run`, and fails the simulation on any unhandled promise rejection, which would crash a real Node.js process.
- * The rejection handler is global, so a process can run only one simulation at a time.
+ * Calls `run`, and fails the simulation on any unhandled promise rejection, which would crash a real Node.js
+ * process. The rejection handler is global, so a process can run only one simulation at a time.
  */
 
 import { isError } from '../../../wire/thrown.ts';

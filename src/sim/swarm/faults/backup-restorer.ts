@@ -1,6 +1,7 @@
 /**
- * Saves backups and restores them with the product's code (server/restore/backups/restored-directories.ts). A backup is the
- * committed log up to some index; replaying it gives the state that `quorate snapshot save` would have written.
+ * Saves backups and restores them with the product's code (server/restore/backups/restored-directories.ts). A
+ * backup is the committed log up to some index; replaying it gives the state that `quorate snapshot save`
+ * would have written.
  */
 
 import type { StateLimits } from '../../../kv/cost/limits.ts';
@@ -69,7 +70,10 @@ export class BackupRestorer {
     return log;
   }
 
-  /** Makes a new cluster of `members`, and starts those of them that are in `hosts`. The others keep their data. */
+  /**
+   * Makes a new cluster of `members`, and starts those of them that are in `hosts`. The others keep their
+   * data.
+   */
   restore(backup: SimulatedBackup, hosts: readonly SimulatedNode[], members: readonly SimulatedNode[]): void {
     const { kernel } = this.#world;
     kernel.expectMicrotasks();

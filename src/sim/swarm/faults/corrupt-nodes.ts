@@ -1,6 +1,6 @@
 /**
- * Tracks the nodes whose stored data the simulator has corrupted or replaced, and whether the others are still a
- * majority. A node counts as corrupt until it is a voter or replica again with a new data directory.
+ * Tracks the nodes whose stored data the simulator has corrupted or replaced, and whether the others are
+ * still a majority. A node counts as corrupt until it is a voter or replica again with a new data directory.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
@@ -8,8 +8,8 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /**
- * The error codes with which a node fails to open its data directory. They fail the run unless the simulator has
- * corrupt that directory.
+ * The error codes with which a node fails to open its data directory. They fail the run unless the simulator
+ * has corrupt that directory.
  */
 const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 /** The error codes with which a node reports lost data if it knows no other node to get the data from. */
@@ -20,7 +20,10 @@ export interface VoterView {
   readonly voters: readonly MemberId[];
   /** Those voters, and the replicas. */
   readonly settledMembers: readonly MemberId[];
-  /** Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. */
+  /**
+   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is
+   * committed.
+   */
   readonly requiredVoterSets: readonly (readonly MemberId[])[];
 }
 
@@ -52,8 +55,8 @@ export class CorruptNodes {
   }
 
   /**
-   * Whether the intact nodes of a bootstrapped cluster can elect a leader. Otherwise the cluster must stay safe, but need
-   * not serve.
+   * Whether the intact nodes of a bootstrapped cluster can elect a leader. Otherwise the cluster must stay
+   * safe, but need not serve.
    */
   get hasIntactMajority(): boolean {
     const { requiredVoterSets } = this.#cluster;
@@ -74,8 +77,9 @@ export class CorruptNodes {
   }
 
   /**
-   * Returns whether the simulator may ask the leader to remove the node now. A majority of the remaining voters must be
-   * intact. The leader cannot check this: it learns of the corruption only when the corrupt node starts again.
+   * Returns whether the simulator may ask the leader to remove the node now. A majority of the remaining
+   * voters must be intact. The leader cannot check this: it learns of the corruption only when the corrupt
+   * node starts again.
    */
   mayRemove({ member }: SimulatedNode): boolean {
     const remaining = this.#cluster.voters.filter((voter) => voter !== member);
@@ -99,15 +103,18 @@ export class CorruptNodes {
     return this.#corrupt.has(node);
   }
 
-  /** Returns whether a node's exit with this error code is expected, because the simulator corrupt the node's data. */
+  /**
+   * Returns whether a node's exit with this error code is expected, because the simulator corrupt the node's
+   * data.
+   */
   isExpectedExit(node: SimulatedNode, code: string): boolean {
     const isAlone = !hasOtherVoters(node.disk.identity, node.settings.peers.length > 1);
     return this.#corrupt.has(node) && (REJECTIONS.has(code) || (isAlone && LOSSES.has(code)));
   }
 
   /**
-   * Checks at the end of a run that every member is running and is a voter or replica. Corrupt nodes must have
-   * recovered by now if a majority was never corrupt at the same time.
+   * Checks at the end of a run that every member is running and is a voter or replica. Corrupt nodes must
+   * have recovered by now if a majority was never corrupt at the same time.
    * @throws InvariantViolation
    */
   checkRepaired(members: readonly SimulatedNode[], nowMs: number): void {

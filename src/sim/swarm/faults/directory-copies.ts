@@ -1,9 +1,10 @@
 /**
  * Saves copies of data directories, as a machine backup would, and follows the nodes that run on such a copy.
  *
- * A node cannot detect by itself that its directory is an older copy. A peer can, if it remembers a higher count of the
- * node's disk writes (server/cluster/divergence/rollback-detector.ts). It then ignores the node, which counts as one lost disk. A
- * peer that has missed those writes believes the node, and from then on the cluster can have two histories.
+ * A node cannot detect by itself that its directory is an older copy. A peer can, if it remembers a higher
+ * count of the node's disk writes (server/cluster/divergence/rollback-detector.ts). It then ignores the node,
+ * which counts as one lost disk. A peer that has missed those writes believes the node, and from then on the
+ * cluster can have two histories.
  */
 import type { MemberId, Message, Term } from '../../../raft/index.ts';
 import { votersOf } from '../../../raft/members/quorum.ts';
@@ -44,8 +45,9 @@ export class RolledBackNodes {
   }
 
   /**
-   * Whether the event is from a node on an older copy. The invariants of one history must skip it, because the
-   * simulator has removed durable data from that node. A new member id shows that the node has discarded the copy.
+   * Whether the event is from a node on an older copy. The invariants of one history must skip it, because
+   * the simulator has removed durable data from that node. A new member id shows that the node has discarded
+   * the copy.
    */
   isFromRolledBackNode(observation: Observation): boolean {
     const { type, node } = observation;
@@ -58,7 +60,10 @@ export class RolledBackNodes {
     return isOlder && type !== 'ended';
   }
 
-  /** Takes an event from a node on an older copy. Returns why it can begin a second history, or null if it cannot. */
+  /**
+   * Takes an event from a node on an older copy. Returns why it can begin a second history, or null if it
+   * cannot.
+   */
   findForkRisk(observation: Observation): string | null {
     const { node } = observation;
     if (observation.type === 'turned') {
@@ -73,7 +78,10 @@ export class RolledBackNodes {
     return `the older copy of ${node} sends ${type} to ${to}, which has not stored its later writes`;
   }
 
-  /** Whether the message can help to elect a leader, to commit an entry, or to keep a deposed leader in office. */
+  /**
+   * Whether the message can help to elect a leader, to commit an entry, or to keep a deposed leader in
+   * office.
+   */
   #affectsQuorum(message: Message): boolean {
     if (message.type === 'appendResponse') return message.result.accepted || message.term < this.#term;
     if (message.type === 'voteResponse') return message.granted;
@@ -90,7 +98,10 @@ export class RolledBackNodes {
   }
 }
 
-/** Returns the node's count of disk writes as stored in the disk image; 0 if that record is missing or corrupt. */
+/**
+ * Returns the node's count of disk writes as stored in the disk image; 0 if that record is missing or
+ * corrupt.
+ */
 export function readWriteCount({ records }: DiskImage): number {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : decodeStateRecord(last);

@@ -1,4 +1,7 @@
-/** The faults that corruption or replace data directories. Each method returns false if its fault has no effect. */
+/**
+ * The faults that corruption or replace data directories. Each method returns false if its fault has no
+ * effect.
+ */
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Corruption, DiskImage } from '../../disk/index.ts';
 import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';

@@ -1,4 +1,6 @@
-/** The fault injector. Starts and ends the scheduled faults of a run, and counts the faults that took effect. */
+/**
+ * The fault injector. Starts and ends the scheduled faults of a run, and counts the faults that took effect.
+ */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
 import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
@@ -21,8 +23,8 @@ import {
 } from './triggered-faults.ts';
 
 /**
- * The longest time from the start of a graceful stop until the node runs again. It covers 3 s for the clients to
- * disconnect and 0.5 s until the restart.
+ * The longest time from the start of a graceful stop until the node runs again. It covers 3 s for the clients
+ * to disconnect and 0.5 s until the restart.
  */
 const MAX_STOP_MS = 4_000;
 const POLL_MS = 50;
@@ -32,7 +34,10 @@ export class SimulatedFaultInjector {
   readonly #directories: DirectoryFaults;
   readonly #active = new Set<ActiveFault>();
   readonly #counts = new Map<FaultKind, number>();
-  /** Faults that have ended may still have effects until this time, for example a slow sync that is still running. */
+  /**
+   * Faults that have ended may still have effects until this time, for example a slow sync that is still
+   * running.
+   */
   #slowUntilMs = 0;
 
   constructor(targets: FaultTargets) {
@@ -54,7 +59,10 @@ export class SimulatedFaultInjector {
     );
   }
 
-  /** Returns the longest time that a disk write of the node can take. Infinity if it hangs or has another kind of fault. */
+  /**
+   * Returns the longest time that a disk write of the node can take. Infinity if it hangs or has another kind
+   * of fault.
+   */
   maxWriteMs(node: SimulatedNode): number {
     if (this.#targets.kernel.now() < this.#slowUntilMs) return Infinity;
     const { nodes } = this.#targets;
@@ -94,8 +102,8 @@ export class SimulatedFaultInjector {
   }
 
   /**
-   * Ends all faults, resumes paused nodes and starts stopped ones. Returns for how many more milliseconds the effects
-   * of the faults may last.
+   * Ends all faults, resumes paused nodes and starts stopped ones. Returns for how many more milliseconds the
+   * effects of the faults may last.
    */
   healAll(): number {
     for (const active of this.#active) this.#endFault(active);
@@ -110,7 +118,8 @@ export class SimulatedFaultInjector {
   }
 
   /**
-   * Applies a fault to its target node. Returns false if that is not possible, for example because the node is down.
+   * Applies a fault to its target node. Returns false if that is not possible, for example because the node
+   * is down.
    */
   #injectOnNode(node: SimulatedNode, active: ActiveFault): boolean {
     const { spec, forMs } = active.fault;
@@ -125,8 +134,8 @@ export class SimulatedFaultInjector {
         return this.#crash(node, spec.crashKind);
       }
       case 'broken transfer':
-        // A fault on a node that is down never becomes active, so its disk handlers would never be removed. Return
-        // before registering them.
+        // A fault on a node that is down never becomes active, so its disk handlers would never be removed.
+        // Return before registering them.
         if (!node.isRunning) return false;
         active.cleanups.push(...interruptSnapshotTransfers(spec, this.#targets));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#targets.restart(node));

@@ -1,9 +1,14 @@
-/** Runs `init` as an operator does: at one initial member, and again at the next until it has succeeded once. */
+/**
+ * Runs `init` as an operator does: at one initial member, and again at the next until it has succeeded once.
+ */
 import type { RunningNode } from '../../../server/node/node.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-/** Each request lasts longer than the pause before the next, so that two of them overlap when bootstrapping is slow. */
+/**
+ * Each request lasts longer than the pause before the next, so that two of them overlap when bootstrapping is
+ * slow.
+ */
 const RETRY_MS = 500;
 const TIMEOUT_MS = 2_000;
 
@@ -38,7 +43,10 @@ export class InitOperator {
     this.#kernel.schedule(RETRY_MS, () => this.retryInitUntilSuccess(turn + 1));
   }
 
-  /** Sends one request. Returns false if the node is down, or if an operator would know that `init` has succeeded. */
+  /**
+   * Sends one request. Returns false if the node is down, or if an operator would know that `init` has
+   * succeeded.
+   */
   sendInit(node: SimulatedNode): boolean {
     if (this.#hasSucceeded || !node.isRunning) return false;
     const request = { node, process: node.running };

@@ -1,7 +1,7 @@
 /**
- * Supports runs with two software versions in one cluster. Checks that the feature level (the set of formats that the
- * cluster uses; docs/internals/storage.md#feature-levels) rises only when all members support the new level. Also upgrades nodes
- * that are too old for the cluster, as an operator would.
+ * Supports runs with two software versions in one cluster. Checks that the feature level (the set of formats
+ * that the cluster uses; docs/internals/storage.md#feature-levels) rises only when all members support the
+ * new level. Also upgrades nodes that are too old for the cluster, as an operator would.
  */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { Term } from '../../../raft/contract/types.ts';
@@ -11,8 +11,9 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /**
- * A leader may notice late that a member was downgraded, especially if the leader's clock is slow. So for this long
- * after a downgrade, the check still counts the member as supporting its former feature level (format version).
+ * A leader may notice late that a member was downgraded, especially if the leader's clock is slow. So for
+ * this long after a downgrade, the check still counts the member as supporting its former feature level
+ * (format version).
  */
 const UNNOTICED_MS = 20_000;
 
@@ -22,8 +23,8 @@ export class MixedVersions {
   /** The cluster's feature level (format version), as stored in the last committed membership. */
   #level = INITIAL_FEATURE_LEVEL;
   /**
-   * For each term whose leader proposed a higher feature level (format version): the proposed level, and the members
-   * that did not support it at that time.
+   * For each term whose leader proposed a higher feature level (format version): the proposed level, and the
+   * members that did not support it at that time.
    */
   readonly #raised = new Map<Term, { readonly level: number; readonly without: readonly SimulatedNode[] }>();
 
@@ -33,7 +34,8 @@ export class MixedVersions {
   }
 
   /**
-   * Checks that the cluster commits a higher feature level (format version) only if all members supported that level.
+   * Checks that the cluster commits a higher feature level (format version) only if all members supported
+   * that level.
    * @throws InvariantViolation
    */
   observe(observation: Observation, nowMs: number): void {
@@ -73,7 +75,10 @@ export class MixedVersions {
     );
   }
 
-  /** Returns whether the node exited because its version is too old. If so, upgrades the node for its next start. */
+  /**
+   * Returns whether the node exited because its version is too old. If so, upgrades the node for its next
+   * start.
+   */
   upgradeIfTooOld(node: SimulatedNode, code: string): boolean {
     const highest = Math.max(this.#level, ...[...this.#raised.values()].map(({ level }) => level));
     if (code !== 'FORMAT_UNSUPPORTED' || node.levels.max >= highest) return false;

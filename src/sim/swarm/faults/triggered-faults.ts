@@ -1,6 +1,6 @@
 /**
- * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function here sets up
- * one fault and returns one or more functions that cancel it.
+ * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function
+ * here sets up one fault and returns one or more functions that cancel it.
  */
 
 import type { Membership, Placement } from '../../../raft/contract/membership.ts';
@@ -18,8 +18,8 @@ type FaultSpecOfKind<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K
 type RemoveTrigger = () => void;
 
 /**
- * Calls `act` after `steps` more disk steps of the node. A disk step is one stage of a durable disk operation, such as
- * the start or the completion of a write (see `DiskWriteStage`).
+ * Calls `act` after `steps` more disk steps of the node. A disk step is one stage of a durable disk
+ * operation, such as the start or the completion of a write (see `DiskWriteStage`).
  */
 export function afterDiskSteps(node: SimulatedNode, steps: number, act: () => void): RemoveTrigger {
   let left = steps;
@@ -30,8 +30,8 @@ export function afterDiskSteps(node: SimulatedNode, steps: number, act: () => vo
 }
 
 /**
- * Crashes the node during each log truncation, `steps` disk steps after the truncation begins. A disk step is one stage
- * of a disk operation (see `DiskWriteStage`). Then calls `died`, which must restart the node.
+ * Crashes the node during each log truncation, `steps` disk steps after the truncation begins. A disk step is
+ * one stage of a disk operation (see `DiskWriteStage`). Then calls `died`, which must restart the node.
  */
 export function crashInTruncation(
   node: SimulatedNode,
@@ -50,8 +50,8 @@ export function crashInTruncation(
 }
 
 /**
- * Interrupts snapshot transfers: each time a receiver has written `chunks` more chunks, crashes or stops the sender or
- * the receiver, and restarts it after `downMs`.
+ * Interrupts snapshot transfers: each time a receiver has written `chunks` more chunks, crashes or stops the
+ * sender or the receiver, and restarts it after `downMs`.
  */
 export function interruptSnapshotTransfers(
   { end, how, chunks, downMs }: FaultSpecOfKind<'broken transfer'>,
@@ -86,9 +86,9 @@ export function onCorruptionTrigger(
 ): RemoveTrigger {
   return onDiskStep(node, (step) => {
     if (step.operation !== 'overwrite') return;
-    // Assume that every 'overwrite' updates the watermark file, which counts the log's durable write batches. At the
-    // step 'begins', the file does not count the newest batch yet. At the step 'completes', the update is on disk and
-    // the file counts that batch.
+    // Assume that every 'overwrite' updates the watermark file, which counts the log's durable write batches.
+    // At the step 'begins', the file does not count the newest batch yet. At the step 'completes', the update
+    // is on disk and the file counts that batch.
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
     const isPromise = step.moment === 'completes' && node.disk.endsInHardState;
     if (moment === 'after a vote' ? isPromise : isUnrecorded) destroy();
@@ -97,15 +97,15 @@ export function onCorruptionTrigger(
 
 const RETRY_MS = 100;
 /**
- * The simulator never shrinks the cluster below this many voters, because a single node has no peer from which it could
- * recover lost data.
+ * The simulator never shrinks the cluster below this many voters, because a single node has no peer from
+ * which it could recover lost data.
  */
 const MIN_VOTERS = 2;
 
 /**
- * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding a voter. A
- * node that was added as a replica is then promoted. The request is sent to one node after another, until the returned
- * function is called.
+ * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding
+ * a voter. A node that was added as a replica is then promoted. The request is sent to one node after
+ * another, until the returned function is called.
  */
 export function retryMemberChange(
   node: SimulatedNode,
@@ -139,7 +139,10 @@ export function retryMemberChange(
   };
 }
 
-/** A node is added by its name or by its address, and is removed by the number of its registration if it has one. */
+/**
+ * A node is added by its name or by its address, and is removed by the number of its registration if it has
+ * one.
+ */
 function chooseMemberChange(
   { id, member, settings }: SimulatedNode,
   membership: Membership,
@@ -157,7 +160,10 @@ function chooseMemberChange(
   return { type: 'register', id: (draw + 1).toString(16), peerUrls: [`http://${address}`], isReplica };
 }
 
-/** Asks the current leader for the placement again and again, until it has it or the returned function is called. */
+/**
+ * Asks the current leader for the placement again and again, until it has it or the returned function is
+ * called.
+ */
 export function keepRequestingPlacement(
   spec: Extract<FaultSpec, { kind: 'other placement' }>,
   { kernel, nodes, members }: Pick<FaultTargets, 'kernel' | 'nodes' | 'members'>,

@@ -1,9 +1,15 @@
-/** Functions that describe what a fault does: which nodes, disks and client responses it affects, and for how long. */
+/**
+ * Functions that describe what a fault does: which nodes, disks and client responses it affects, and for how
+ * long.
+ */
 import { type DiskFaults, HEALTHY_DISK } from '../../disk/index.ts';
 import type { DuplicateRate } from '../../network/network-conditions.ts';
 import type { FaultSpec, ScheduledFault } from './faults.ts';
 
-/** Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the latest. */
+/**
+ * Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the
+ * latest.
+ */
 export function waitsForEvent(spec: FaultSpec): boolean {
   if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(spec.kind)) {
     return true;
@@ -12,8 +18,8 @@ export function waitsForEvent(spec: FaultSpec): boolean {
 }
 
 /**
- * Whether the fault affects the node `target`. Most faults affect only their target, `node`. A 'low disk' fault (low
- * disk space) also affects the first `spec.companions` other nodes in `nodes`.
+ * Whether the fault affects the node `target`. Most faults affect only their target, `node`. A 'low disk'
+ * fault (low disk space) also affects the first `spec.companions` other nodes in `nodes`.
  */
 export function affectsNode<Node>(
   { fault: { spec }, node }: { readonly fault: ScheduledFault; readonly node: Node | null },
@@ -25,8 +31,8 @@ export function affectsNode<Node>(
 }
 
 /**
- * Whether the fault degrades the whole network, so that no node is required to answer clients in time. Duplicated
- * requests ('late copies') do not count, because the cluster must tolerate them.
+ * Whether the fault degrades the whole network, so that no node is required to answer clients in time.
+ * Duplicated requests ('late copies') do not count, because the cluster must tolerate them.
  */
 export function impairsAllNodes({ kind }: FaultSpec): boolean {
   return ['lossy network', 'slow links', 'slow shutdown', 'lost responses'].includes(kind);
@@ -39,8 +45,8 @@ export function responseLossPercent(specs: readonly FaultSpec[]): number {
 }
 
 /**
- * Returns the rate and delay of duplicated client writes, as set by the last 'late copies' fault in `specs`. Returns
- * null if there is no such fault.
+ * Returns the rate and delay of duplicated client writes, as set by the last 'late copies' fault in `specs`.
+ * Returns null if there is no such fault.
  */
 export function duplicateRate(specs: readonly FaultSpec[]): DuplicateRate | null {
   return specs.findLast((spec) => spec.kind === 'late copies') ?? null;
@@ -53,8 +59,8 @@ export function floodIntervalMs(specs: readonly FaultSpec[]): number | null {
 }
 
 /**
- * Returns the lowest free disk space that the given faults impose, as a fraction of the space that a node must keep
- * free. Returns null if no fault limits disk space.
+ * Returns the lowest free disk space that the given faults impose, as a fraction of the space that a node
+ * must keep free. Returns null if no fault limits disk space.
  */
 export function freeSpaceRatio(specs: readonly FaultSpec[]): number | null {
   const shares = specs.flatMap((spec) => (spec.kind === 'low disk' ? [spec.share] : []));
@@ -62,8 +68,8 @@ export function freeSpaceRatio(specs: readonly FaultSpec[]): number | null {
 }
 
 /**
- * How long the cluster may still act on low disk space after space is available again. Nodes check their free space
- * once a second and then report it to their peers.
+ * How long the cluster may still act on low disk space after space is available again. Nodes check their free
+ * space once a second and then report it to their peers.
  */
 const SPACE_REPORT_MS = 2_500;
 
@@ -74,8 +80,8 @@ export function lingeringEffectMs(spec: FaultSpec): number {
 }
 
 /**
- * Returns the longest time that a disk write can take on a node with these faults. Returns Infinity unless all of them
- * are slow or periodically stalling disks.
+ * Returns the longest time that a disk write can take on a node with these faults. Returns Infinity unless
+ * all of them are slow or periodically stalling disks.
  */
 export function maxWriteMs(specs: readonly FaultSpec[]): number {
   let syncMs = HEALTHY_DISK.syncMs.maxMs;

@@ -1,4 +1,6 @@
-/** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimized. */
+/**
+ * Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimized.
+ */
 import type { Corruption, DiskFaults } from '../../disk/index.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { CrashKind } from '../../node/simulated-node.ts';
@@ -7,8 +9,8 @@ import type { CrashKind } from '../../node/simulated-node.ts';
 export const SPARE_NODE_COUNT = 2;
 
 /**
- * The target node of a fault: either a zero-based node number, or the role that the node has when the fault begins.
- * Failures tolerated, which may join the cluster later, have the highest numbers.
+ * The target node of a fault: either a zero-based node number, or the role that the node has when the fault
+ * begins. Failures tolerated, which may join the cluster later, have the highest numbers.
  */
 export type FaultTarget = number | 'leader' | 'follower';
 
@@ -19,8 +21,9 @@ export interface StallCycle {
 
 export type FaultSpec =
   /**
-   * An operator runs `quorate recover` for the nodes in `group`, several times. Unless the `others` are `connected`, they
-   * are cut off, and may then crash. With `isOnBothSides`, a second operator does the same for them.
+   * An operator runs `quorate recover` for the nodes in `group`, several times. Unless the `others` are
+   * `connected`, they are cut off, and may then crash. With `isOnBothSides`, a second operator does the same
+   * for them.
    */
   | {
       readonly kind: 'recover';
@@ -38,7 +41,10 @@ export type FaultSpec =
   | { readonly kind: 'queue' }
   /** Range reads in `transact`, in a run of their own (sim/swarm/transact). */
   | { readonly kind: 'range transactions' }
-  /** Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults (generate-impairments.ts). */
+  /**
+   * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults
+   * (generate-impairments.ts).
+   */
   | {
       readonly kind: 'impaired nodes';
       readonly seed: number;
@@ -47,8 +53,8 @@ export type FaultSpec =
     }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
-   * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
-   * during the write, or after the write but before its acknowledgement.
+   * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before
+   * the write, during the write, or after the write but before its acknowledgement.
    */
   | {
       readonly kind: 'crash at step';
@@ -57,9 +63,9 @@ export type FaultSpec =
       readonly steps: number;
     }
   /**
-   * Crashes nodes while they truncate their logs. The leader is isolated first, so that it appends entries that it must
-   * truncate later. Until the current fault phase ends, each node that begins a truncation crashes after `steps` more
-   * disk steps (a write begins, is in progress, or completes).
+   * Crashes nodes while they truncate their logs. The leader is isolated first, so that it appends entries
+   * that it must truncate later. Until the current fault phase ends, each node that begins a truncation
+   * crashes after `steps` more disk steps (a write begins, is in progress, or completes).
    */
   | {
       readonly kind: 'crash in truncation';
@@ -69,19 +75,23 @@ export type FaultSpec =
       readonly downMs: number;
     }
   /**
-   * Crashes the node and keeps it down until a peer has compacted entries that it lacks, so that it needs a snapshot.
+   * Crashes the node and keeps it down until a peer has compacted entries that it lacks, so that it needs a
+   * snapshot.
    */
   | { readonly kind: 'left behind'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   | { readonly kind: 'stop'; readonly target: FaultTarget }
   | { readonly kind: 'sleep'; readonly target: FaultTarget }
-  /** Cuts `group` off from the other nodes. With `clientsToo`, the first two clients cannot reach `group` either. */
+  /**
+   * Cuts `group` off from the other nodes. With `clientsToo`, the first two clients cannot reach `group`
+   * either.
+   */
   | { readonly kind: 'partition'; readonly group: readonly number[]; readonly clientsToo: boolean }
   | { readonly kind: 'isolate'; readonly target: FaultTarget; readonly way: 'both' | 'in' | 'out' }
   /**
-   * Isolates the leader from its peers but not from its clients. The leader's clock runs slowly (at `rate`), so it
-   * steps down late. `companions` is the number of peers that stay connected to the leader; they are too few for a
-   * majority. The leader's disk becomes slow `slowMs` before the isolation, so the leader sends entries that it has not
-   * synced yet.
+   * Isolates the leader from its peers but not from its clients. The leader's clock runs slowly (at `rate`),
+   * so it steps down late. `companions` is the number of peers that stay connected to the leader; they are
+   * too few for a majority. The leader's disk becomes slow `slowMs` before the isolation, so the leader sends
+   * entries that it has not synced yet.
    */
   | {
       readonly kind: 'stale leader';
@@ -91,7 +101,8 @@ export type FaultSpec =
       readonly companions: number;
     }
   /**
-   * The nodes in `group` and the remaining nodes cannot reach each other, but both sides can reach the node `bridge`.
+   * The nodes in `group` and the remaining nodes cannot reach each other, but both sides can reach the node
+   * `bridge`.
    */
   | { readonly kind: 'bridge'; readonly bridge: number; readonly group: readonly number[] }
   /** Each node can reach only its two neighbors in a ring. */
@@ -103,12 +114,16 @@ export type FaultSpec =
       readonly kind: 'slow links';
       readonly pairs: readonly (readonly [number, number])[];
       readonly lateMs: number;
-      /** If true, client requests are delayed too, so a request may arrive long after its retry at another node. */
+      /**
+       * If true, client requests are delayed too, so a request may arrive long after its retry at another
+       * node.
+       */
       readonly clientsToo: boolean;
     }
   /**
-   * Adds a growing delay to the leader's messages to the nodes in `group`, and then stops the leader gracefully. The
-   * stopping leader transfers its leadership. Its last messages then arrive after the new leader's first messages.
+   * Adds a growing delay to the leader's messages to the nodes in `group`, and then stops the leader
+   * gracefully. The stopping leader transfers its leadership. Its last messages then arrive after the new
+   * leader's first messages.
    */
   | {
       readonly kind: 'slow shutdown';
@@ -117,8 +132,8 @@ export type FaultSpec =
       readonly lateMs: number;
     }
   /**
-   * Delivers `percent` % of the clients' session writes a second time, after they were answered. This simulates a
-   * delayed request that arrives after the client's retry has succeeded.
+   * Delivers `percent` % of the clients' session writes a second time, after they were answered. This
+   * simulates a delayed request that arrives after the client's retry has succeeded.
    */
   | { readonly kind: 'late copies'; readonly percent: number; readonly lateMs: number }
   /** Drops `percent` % of the responses to clients, without closing the connections. */
@@ -130,8 +145,9 @@ export type FaultSpec =
   | { readonly kind: 'lossy network'; readonly linkQuality: LinkQuality }
   | { readonly kind: 'slow disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
   /**
-   * No disk write completes. With `cycle`, this applies only to the first `stuckMs` of every `everyMs`. The end of a
-   * fault usually restarts its node; with `leavesNodeDown`, a node that another fault has stopped stays down.
+   * No disk write completes. With `cycle`, this applies only to the first `stuckMs` of every `everyMs`. The
+   * end of a fault usually restarts its node; with `leavesNodeDown`, a node that another fault has stopped
+   * stays down.
    */
   | {
       readonly kind: 'stuck disk';
@@ -142,22 +158,27 @@ export type FaultSpec =
   | { readonly kind: 'failing disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
   | { readonly kind: 'clock'; readonly target: FaultTarget; readonly rate: number }
   | { readonly kind: 'clock jump'; readonly target: FaultTarget; readonly aheadMs: number }
-  /** Kills the node and corrupts its stored data. The node may need its peers to recover. Never affects a majority. */
+  /**
+   * Kills the node and corrupts its stored data. The node may need its peers to recover. Never affects a
+   * majority.
+   */
   | {
       readonly kind: 'corruption';
       readonly target: FaultTarget;
       readonly corruption: Corruption;
       /**
        * When to corrupt the data. The watermark file counts the log's durable write batches.
-       * - `after a vote`: when the last batch holds only a term or vote, and the watermark file counts that batch.
-       * - `before the watermark`: when the last batch holds entries, and the watermark file does not count it yet.
+       * - `after a vote`: when the last batch holds only a term or vote, and the watermark file counts that
+       *   batch.
+       * - `before the watermark`: when the last batch holds entries, and the watermark file does not count it
+       *   yet.
        */
       readonly moment: 'at once' | 'after a vote' | 'before the watermark';
     }
   /**
-   * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk operations, the
-   * power fails and the newest write batches are lost. A node can overlook the loss of a few batches, so the disk loses
-   * that many plus `beyond` more. Never affects a majority of the nodes.
+   * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk
+   * operations, the power fails and the newest write batches are lost. A node can overlook the loss of a few
+   * batches, so the disk loses that many plus `beyond` more. Never affects a majority of the nodes.
    */
   | {
       readonly kind: 'lying disk';
@@ -166,8 +187,9 @@ export type FaultSpec =
       readonly beyond: number;
     }
   /**
-   * Interrupts snapshot transfers. The node stays down until it needs a snapshot. Until the current fault phase ends,
-   * the sender or the receiver (`end`) of every snapshot is killed or stopped in the middle of the transfer.
+   * Interrupts snapshot transfers. The node stays down until it needs a snapshot. Until the current fault
+   * phase ends, the sender or the receiver (`end`) of every snapshot is killed or stopped in the middle of
+   * the transfer.
    */
   | {
       readonly kind: 'broken transfer';
@@ -180,13 +202,13 @@ export type FaultSpec =
   /** Every `everyMs`, many clients send requests at the same moment: more than the nodes accept. */
   | { readonly kind: 'flood'; readonly everyMs: number }
   /**
-   * Some clients stay connected but receive nothing. `machines` has the indexes of their machines. Client machines are
-   * numbered first, then watcher machines.
+   * Some clients stay connected but receive nothing. `machines` has the indexes of their machines. Client
+   * machines are numbered first, then watcher machines.
    */
   | { readonly kind: 'stalled clients'; readonly machines: readonly number[] }
   /**
-   * The node and `companions` other nodes run low on disk space. The free space that their disks report is `share`
-   * times the configured reserve (the space that a node must keep free).
+   * The node and `companions` other nodes run low on disk space. The free space that their disks report is
+   * `share` times the configured reserve (the space that a node must keep free).
    */
   | {
       readonly kind: 'low disk';
@@ -197,13 +219,14 @@ export type FaultSpec =
   /** Removes the node from the cluster if it is a member, and adds it otherwise, while other faults go on. */
   | { readonly kind: 'other members'; readonly target: FaultTarget }
   /**
-   * Kills the node and restarts it as another software version. `maxLevel` is the highest feature level (format
-   * version) that this software supports.
+   * Kills the node and restarts it as another software version. `maxLevel` is the highest feature level
+   * (format version) that this software supports.
    */
   | { readonly kind: 'other version'; readonly target: FaultTarget; readonly maxLevel: number }
   /**
-   * Replaces the node's data directory with a copy. For 'itself', the copy is the node's own directory as of the end of
-   * the previous fault phase. For 'another', it is a peer's current directory. Never affects a majority.
+   * Replaces the node's data directory with a copy. For 'itself', the copy is the node's own directory as of
+   * the end of the previous fault phase. For 'another', it is a peer's current directory. Never affects a
+   * majority.
    */
   | { readonly kind: 'copied directory'; readonly target: FaultTarget; readonly of: 'itself' | 'another' }
   /** Crashes all nodes of a zone. Zones are numbered from 0, modulo the number of zones in the run. */
@@ -211,8 +234,8 @@ export type FaultSpec =
   /** Cuts a zone off from the other nodes. */
   | { readonly kind: 'zone cut'; readonly zone: number }
   /**
-   * Sets a placement, which stays after the fault. `voters` has a number for each zone, which is lowered to the number of
-   * its members. If that leaves no voter, the placement is cleared.
+   * Sets a placement, which stays after the fault. `voters` has a number for each zone, which is lowered to
+   * the number of its members. If that leaves no voter, the placement is cleared.
    */
   | {
       readonly kind: 'other placement';
@@ -226,13 +249,16 @@ export type FaultSpec =
   | { readonly kind: 'second init'; readonly target: FaultTarget }
   /** Kills the nodes in `group` and empties their directories, even if they are a majority. */
   | { readonly kind: 'emptied directories'; readonly group: readonly number[] }
-  /** Empties the node's directory, and the next member's at the moment when the node is ready again, and so on. */
+  /**
+   * Empties the node's directory, and the next member's at the moment when the node is ready again, and so
+   * on.
+   */
   | { readonly kind: 'rolling replacement'; readonly target: FaultTarget }
   /**
-   * Replaces the directories of `group` with older copies after a third of the fault's duration, even if they are a
-   * majority. The copies are from the start of the fault (`now`), or from when the cluster first served (`first`). The
-   * nodes in `behind` are down until then, and miss writes. With `isApart`, the two groups are then cut off from the
-   * other nodes, so that they can begin a history of their own.
+   * Replaces the directories of `group` with older copies after a third of the fault's duration, even if they
+   * are a majority. The copies are from the start of the fault (`now`), or from when the cluster first served
+   * (`first`). The nodes in `behind` are down until then, and miss writes. With `isApart`, the two groups are
+   * then cut off from the other nodes, so that they can begin a history of their own.
    */
   | {
       readonly kind: 'older copies';
@@ -242,9 +268,9 @@ export type FaultSpec =
       readonly isApart: boolean;
     }
   /**
-   * Saves a backup, and restores it `times` times, each after another third of the fault's duration. The members in
-   * `group` get the restored directories, and the others keep running. The new cluster consists of all former members,
-   * or only of `group`.
+   * Saves a backup, and restores it `times` times, each after another third of the fault's duration. The
+   * members in `group` get the restored directories, and the others keep running. The new cluster consists of
+   * all former members, or only of `group`.
    */
   | {
       readonly kind: 'restored backup';

@@ -1,6 +1,7 @@
 /**
- * Generates combinations of slow, stalling, hanging and stopped nodes. They must last much longer than a round of
- * ordinary faults, so a combination gets a further run of its own, and the first run of a seed stays unchanged.
+ * Generates combinations of slow, stalling, hanging and stopped nodes. They must last much longer than a
+ * round of ordinary faults, so a combination gets a further run of its own, and the first run of a seed stays
+ * unchanged.
  *
  *   slow and stalling disks, stopped nodes   ├───────────────────────────────────────────────┤ all faults end
  *   a hang of all or most disks                     ├─ 12 to 30 s ─┤── longer than the bound ─┤
@@ -61,8 +62,8 @@ export function generateImpairments(
 }
 
 /**
- * Returns the plan of the further run. It has fixed members, a light load, the default replication window and no
- * snapshots, so that only the latency of log writes limits the cluster.
+ * Returns the plan of the further run. It has fixed members, a light load, the default replication window and
+ * no snapshots, so that only the latency of log writes limits the cluster.
  */
 export function planOfImpairment(plan: RunPlan, { seed, size, faults }: Impairment): RunPlan {
   const healAtMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs));

@@ -1,6 +1,7 @@
 /**
- * Generates the faults at the edges of a cluster's life: its bootstrap and growth, the loss of any of its directories,
- * restores and access rules. Like the kinds in generate-extra-faults.ts, each kind has its own random stream.
+ * Generates the faults at the edges of a cluster's life: its bootstrap and growth, the loss of any of its
+ * directories, restores and access rules. Like the kinds in generate-extra-faults.ts, each kind has its own
+ * random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
@@ -86,7 +87,9 @@ export function generateLifecycleFaults(
   return { initialMembers, grown, faults };
 }
 
-/** Adds every spare node. Each round does so, because other faults may prevent it or remove the node again. */
+/**
+ * Adds every spare node. Each round does so, because other faults may prevent it or remove the node again.
+ */
 function generateMemberAdditions(
   round: FaultRound,
   draws: RandomStream,

@@ -1,6 +1,6 @@
 /**
- * Generates a run's plan (its cluster, load and faults) from a seed. Each seed enables only a random subset of the
- * fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
+ * Generates a run's plan (its cluster, load and faults) from a seed. Each seed enables only a random subset
+ * of the fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
  */
 
 import type { StateLimits } from '../../../kv/cost/limits.ts';
@@ -37,8 +37,8 @@ export interface PlanOptions {
    * The client load.
    * - `light`: few requests and slow heartbeats. It takes a quarter of the CPU time of `full`.
    * - `full`: about 50 requests a second.
-   * - `heavy`: adds requests with a hundred keys, clients that do not read their sockets, and disks with little
-   *   space (heavy-load.ts).
+   * - `heavy`: adds requests with a hundred keys, clients that do not read their sockets, and disks with
+   *   little space (heavy-load.ts).
    * @default 'full'
    */
   readonly load?: 'full' | 'light' | 'heavy';
@@ -48,8 +48,8 @@ export interface PlanOptions {
    */
   readonly snapshots?: 'often' | 'never';
   /**
-   * The consistency levels of reads. `plain` uses only linearizable and local reads, and `every` adds reads with
-   * bounded staleness. `plain` reproduces seeds that were recorded before bounded staleness existed.
+   * The consistency levels of reads. `plain` uses only linearizable and local reads, and `every` adds reads
+   * with bounded staleness. `plain` reproduces seeds that were recorded before bounded staleness existed.
    * @default 'every' in 30 % of the seeds; 'plain' if `extras` is 'never'
    */
   readonly reads?: 'every' | 'plain';
@@ -59,19 +59,21 @@ export interface PlanOptions {
    */
   readonly watches?: 'often' | 'never';
   /**
-   * `never` leaves out the lock clients, to reproduce seeds that were recorded before the simulator had locks.
+   * `never` leaves out the lock clients, to reproduce seeds that were recorded before the simulator had
+   * locks.
    * @default 'often'; 'never' if `watches` is 'never'
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts, generate-zones.ts and
-   * generate-impairments.ts, to reproduce seeds that were recorded before these kinds existed.
+   * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts,
+   * generate-zones.ts and generate-impairments.ts, to reproduce seeds that were recorded before these kinds
+   * existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
   /**
-   * `all` adds clients of the HTTP and etcd APIs, and the job that archives the log, which otherwise 20 % of the seeds
-   * have. It does not change the faults of a seed.
+   * `all` adds clients of the HTTP and etcd APIs, and the job that archives the log, which otherwise 20 % of
+   * the seeds have. It does not change the faults of a seed.
    * @default 'websocket'
    */
   readonly protocols?: RunPlan['protocols'];
@@ -86,7 +88,10 @@ export interface PlanOptions {
 
 const DURATION_MS = 120_000;
 const ROUNDS = 3;
-/** `quorate recover` waits several times for nodes that are cut off. A short run with it has fewer and longer rounds. */
+/**
+ * `quorate recover` waits several times for nodes that are cut off. A short run with it has fewer and longer
+ * rounds.
+ */
 const MIN_RECOVER_ROUND_MS = 40_000;
 const RECOVERY_SHARE = 0.3;
 
@@ -105,8 +110,8 @@ const SLOW_TIMINGS: readonly RaftTiming[] = [
 const LIGHT_LOAD_FACTOR = 8;
 
 /**
- * The Raft tunings from which each run picks one at random. `checkInvariants: 'all'` scans all log entries in memory
- * after every step, so it is used only with a small in-memory log (`maxTailBytes`).
+ * The Raft tunings from which each run picks one at random. `checkInvariants: 'all'` scans all log entries in
+ * memory after every step, so it is used only with a small in-memory log (`maxTailBytes`).
  */
 const TUNINGS: readonly Partial<RuntimeTuning>[] = [
   {},
@@ -123,14 +128,17 @@ const TUNINGS: readonly Partial<RuntimeTuning>[] = [
 
 const PAGES: readonly Partial<NodeLimits>[] = [{}, { maxPageRecords: 4, maxPageBytes: 100 }];
 
-/** Each run picks one of these session limits: the default of 10,000, or so few that some clients get no session. */
+/**
+ * Each run picks one of these session limits: the default of 10,000, or so few that some clients get no
+ * session.
+ */
 const FEW_SESSIONS: readonly Partial<StateLimits>[] = [{}, { maxSessions: 8 }, { maxSessions: 5 }];
 
 const NEAR_LIMITS_PERCENT = 20;
 /**
- * The limits of a run with data near them. Only the requests of bulk clients are meant to be too large: the reserve of
- * a session is 2 KiB, which holds the responses for locks and leases. With the first row a principal's share is
- * often used up.
+ * The limits of a run with data near them. Only the requests of bulk clients are meant to be too large: the
+ * reserve of a session is 2 KiB, which holds the responses for locks and leases. With the first row a
+ * principal's share is often used up.
  */
 const SCALED_LIMITS: readonly Partial<StateLimits>[] = [
   {
@@ -156,8 +164,8 @@ const ARCHIVE_PERCENT = 20;
 
 const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
 /**
- * Each run picks one of these log sizes as its snapshot threshold. An entry has about 100 bytes, so snapshots are
- * frequent in every run.
+ * Each run picks one of these log sizes as its snapshot threshold. An entry has about 100 bytes, so snapshots
+ * are frequent in every run.
  */
 const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 
@@ -220,8 +228,8 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     hasArchive:
       options.protocols === 'all' || (extras !== 'never' && source.stream('archive').chance(ARCHIVE_PERCENT)),
     auditsImpairedNodes: false,
-    // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
-    // machine) send about 50 requests a second.
+    // The longest pause between a client's requests. It is scaled so that all clients together (about two on
+    // each machine) send about 50 requests a second.
     maxThinkMs: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT_LOAD_FACTOR : 1),
     linkQuality: {
       ...HEALTHY_LINKS,
@@ -252,8 +260,8 @@ function splitIntoFaultRounds(durationMs: number, kinds: readonly FaultKind[]): 
 }
 
 /**
- * Returns the kinds of faults that the options allow. Without snapshots, 'left behind' is excluded, because that fault
- * waits for a log compaction.
+ * Returns the kinds of faults that the options allow. Without snapshots, 'left behind' is excluded, because
+ * that fault waits for a log compaction.
  */
 function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
   const all = (wanted ?? FAULT_KINDS).filter(
@@ -294,8 +302,9 @@ function generateFaults(
     ) {
       faults.push({
         atMs,
-        // Limit the duration now, so that the fault ends within the fault phase. A 'clog' fault, which delays messages,
-        // cannot be ended early at run time, because each message's arrival time is fixed when the message is sent.
+        // Limit the duration now, so that the fault ends within the fault phase. A 'clog' fault, which delays
+        // messages, cannot be ended early at run time, because each message's arrival time is fixed when the
+        // message is sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), healAtMs - atMs),
         spec: generateFaultSpec(draws.pick(kinds), draws, size),
       });
@@ -315,7 +324,9 @@ const BOOTSTRAP_KINDS: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'failing disk',
 ]);
 
-/** Generates several faults in the first 400 ms of a run, so that they overlap while the cluster is forming. */
+/**
+ * Generates several faults in the first 400 ms of a run, so that they overlap while the cluster is forming.
+ */
 function generateBootstrapFaults(
   draws: RandomStream,
   all: readonly FaultKind[],
@@ -327,8 +338,9 @@ function generateBootstrapFaults(
     const kind = draws.pick(kinds);
     const target = draws.below(size);
     const forMs = draws.between(1, 400);
-    // Only the 'crash at step' fault below uses `crashKind`. That fault crashes the node during one of its next disk
-    // writes. It starts at time 0, so that it hits the few writes with which the nodes form the cluster.
+    // Only the 'crash at step' fault below uses `crashKind`. That fault crashes the node during one of its
+    // next disk writes. It starts at time 0, so that it hits the few writes with which the nodes form the
+    // cluster.
     const crashKind = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step') {
       return { atMs: 0, forMs, spec: { kind, target, crashKind, steps: draws.between(1, 20) } };

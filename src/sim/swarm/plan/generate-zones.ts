@@ -1,6 +1,6 @@
 /**
- * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones is as it
- * was before the simulator had them.
+ * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones
+ * is as it was before the simulator had them.
  */
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
@@ -12,7 +12,10 @@ export const ZONE_FAULT_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 
 
 /** The percentage of seeds that have zones. */
 const PERCENT = 20;
-/** The percentage of those that have the chaos operator. The others keep all checks of one history to their end. */
+/**
+ * The percentage of those that have the chaos operator. The others keep all checks of one history to their
+ * end.
+ */
 const RECOVER_PERCENT = 60;
 /** By this time the cluster has usually formed. */
 const BOOTSTRAPPED_MS = 1_000;
@@ -28,7 +31,10 @@ export interface GeneratedZones {
   readonly kinds: readonly FaultKind[];
 }
 
-/** Returns null for a run without zones. If `wanted` is given, the run has zones if it lists one of their faults. */
+/**
+ * Returns null for a run without zones. If `wanted` is given, the run has zones if it lists one of their
+ * faults.
+ */
 export function generateZones(
   source: RandomSource,
   wanted: readonly FaultKind[] | undefined,
@@ -58,9 +64,9 @@ export function buildZoneLayout(
 }
 
 /**
- * Widens a small replication window in proportion to the round trip between zones. A link carries one window per round
- * trip, and writes do not wait for a minority. With a window below the load, a distant member would fall behind for
- * ever without any fault.
+ * Widens a small replication window in proportion to the round trip between zones. A link carries one window
+ * per round trip, and writes do not wait for a minority. With a window below the load, a distant member would
+ * fall behind for ever without any fault.
  */
 export function scaleReplicationWindow(
   zoning: ZoneLayout | null,

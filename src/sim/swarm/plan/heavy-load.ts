@@ -3,8 +3,8 @@ import type { RandomStream } from '../../kernel/random.ts';
 import type { FaultKind } from './faults.ts';
 
 /**
- * The disk space that every simulated node must keep free. It matters only in runs with heavy load, because only there
- * do the simulated disks report their free space.
+ * The disk space that every simulated node must keep free. It matters only in runs with heavy load, because
+ * only there do the simulated disks report their free space.
  */
 export const DISK_RESERVE_BYTES = 1_000_000;
 
@@ -12,12 +12,13 @@ export interface HeavyLoad {
   /** The number of client machines that also send large requests, with about a hundred keys each. */
   readonly bulkClients: number;
   /**
-   * The virtual time that one event-loop iteration of a node takes. If it is above 0, a request that needs many
-   * iterations delays other requests.
+   * The virtual time that one event-loop iteration of a node takes. If it is above 0, a request that needs
+   * many iterations delays other requests.
    */
   readonly turnMs: number;
   /**
-   * A factor for the size of frames to clients, so that a few frames fill the send buffer if a client stops reading.
+   * A factor for the size of frames to clients, so that a few frames fill the send buffer if a client stops
+   * reading.
    */
   readonly socketScale: number;
   /** The free space that every disk reports; null if disks do not report it. */

@@ -10,7 +10,10 @@ export interface HostNames {
   readonly zones: readonly (readonly HostName[])[];
 }
 
-/** The machines of the operators of the fault `recover`: one on each side of its cut, and one that reaches both. */
+/**
+ * The machines of the operators of the fault `recover`: one on each side of its cut, and one that reaches
+ * both.
+ */
 export const OPERATOR_HOSTS = { inside: 'o1', outside: 'o2', everywhere: 'o3' } as const;
 
 /** Returns the nodes of the zone with this number. */
@@ -27,7 +30,9 @@ export function zoneLinks(zone: number, hosts: HostNames): readonly DirectedLink
   );
 }
 
-/** Returns the directed links that the fault blocks. `self` is the host of the node that the fault targets. */
+/**
+ * Returns the directed links that the fault blocks. `self` is the host of the node that the fault targets.
+ */
 export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames): readonly DirectedLink[] {
   const hostsOf = (numbers: readonly number[]): HostName[] =>
     hosts.nodes.filter((_, i) => numbers.includes(i));
@@ -147,7 +152,10 @@ function nonRingLinks({ nodes }: HostNames): readonly DirectedLink[] {
   );
 }
 
-/** Returns the links to block so that `self` and `companions` other nodes are cut off from the remaining nodes. */
+/**
+ * Returns the links to block so that `self` and `companions` other nodes are cut off from the remaining
+ * nodes.
+ */
 function minorityCutLinks(self: HostName, companions: number, { nodes }: HostNames): readonly DirectedLink[] {
   const others = nodes.filter((node) => node !== self);
   return linksBetween([self, ...others.slice(0, companions)], others.slice(companions));
@@ -160,7 +168,9 @@ function toDirectedLinks(
   return pairs.map(([from, to]) => ({ from: nodes[from] ?? '', to: nodes[to] ?? '' }));
 }
 
-/** Returns the directed links to which the fault adds latency. `self` is the host of the fault's target node. */
+/**
+ * Returns the directed links to which the fault adds latency. `self` is the host of the fault's target node.
+ */
 export function delayedLinks(
   spec: FaultSpec,
   self: HostName,
@@ -176,8 +186,8 @@ export function delayedLinks(
 }
 
 /**
- * Returns the links that a "slow links" fault delays. With `clientsToo`, for each slow link from node i to node j, the
- * link from client i to node j is slow as well.
+ * Returns the links that a "slow links" fault delays. With `clientsToo`, for each slow link from node i to
+ * node j, the link from client i to node j is slow as well.
  */
 function slowLinks(
   spec: Extract<FaultSpec, { kind: 'slow links' }>,

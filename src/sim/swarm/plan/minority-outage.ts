@@ -1,7 +1,8 @@
 /**
- * Adds a period to a run's fault schedule in which only a minority of the nodes has faults. The check that a healthy
- * majority serves clients (invariants/service/availability.ts) needs such a period. Random faults overlap too much to
- * produce one often. Half of the runs get this period, at the end of one of their fault phases.
+ * Adds a period to a run's fault schedule in which only a minority of the nodes has faults. The check that a
+ * healthy majority serves clients (invariants/service/availability.ts) needs such a period. Random faults
+ * overlap too much to produce one often. Half of the runs get this period, at the end of one of their fault
+ * phases.
  */
 import type { RandomStream } from '../../kernel/random.ts';
 import { waitsForEvent } from './fault-effects.ts';
@@ -21,8 +22,8 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
   'resets',
 ];
 /**
- * The length of the period in which only a minority has faults, in election timeouts. Two timeouts let the effects of
- * earlier faults wear off, and the healthy nodes then have eight to answer clients.
+ * The length of the period in which only a minority has faults, in election timeouts. Two timeouts let the
+ * effects of earlier faults wear off, and the healthy nodes then have eight to answer clients.
  */
 const OUTAGE_TIMEOUTS = 10;
 
@@ -33,13 +34,13 @@ export function withMinorityOutage(
   { rounds, size, timing }: Pick<RunPlan, 'rounds' | 'size' | 'timing'>,
 ): readonly ScheduledFault[] {
   const kinds = all.filter((kind) => OUTAGE_KINDS.includes(kind));
-  // Pick any round (a fault phase plus a recovery phase) except the first, in which the cluster is still forming.
-  // A short run with recoveries has only that one.
+  // Pick any round (a fault phase plus a recovery phase) except the first, in which the cluster is still
+  // forming. A short run with recoveries has only that one.
   const round = draws.pick(rounds.length > 1 ? rounds.slice(1) : rounds);
   if (kinds.length === 0 || draws.chance(50)) return faults;
   const overMs = Math.max(round.fromMs, round.healAtMs - OUTAGE_TIMEOUTS * timing.maxElectionTimeoutMs);
-  // Start the new faults 1 ms after the earlier faults end. Ending a fault restarts its node, which could undo a new
-  // fault on the same node.
+  // Start the new faults 1 ms after the earlier faults end. Ending a fault restarts its node, which could
+  // undo a new fault on the same node.
   const atMs = overMs + 1;
   const forMs = round.healAtMs - atMs;
   const targets = ['leader', draws.below(size)] as const;
@@ -54,8 +55,9 @@ export function withMinorityOutage(
 }
 
 /**
- * Shortens a fault so that it ends by `endMs`. Drops the fault if it starts at or after `endMs`, or if it waits for an
- * event and so has no fixed end. A fault outside the given round's fault phase is returned unchanged.
+ * Shortens a fault so that it ends by `endMs`. Drops the fault if it starts at or after `endMs`, or if it
+ * waits for an event and so has no fixed end. A fault outside the given round's fault phase is returned
+ * unchanged.
  */
 function endFaultBy(
   endMs: number,

@@ -1,4 +1,7 @@
-/** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`RunPlan`). */
+/**
+ * Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration
+ * (`RunPlan`).
+ */
 import { type NodeSettings, PLAIN_KEYS } from '../../../server/config/settings.ts';
 import { UserSettings } from '../../../server/config/sources.ts';
 import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
@@ -15,7 +18,10 @@ const HISTORY = {
   retainedBytes: 64 * 1_024,
   softLimit: { bytes: 4 * 1_024, minAgeMs: 10_000 },
 };
-/** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
+/**
+ * The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch
+ * file.
+ */
 const MEMORY_BUDGET_BYTES = 512;
 
 export function hostsOf({ size, spares, clients, watchers, zoning }: RunPlan): HostNames {
@@ -45,8 +51,8 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
-    // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
-    // leader may be another spare node.
+    // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join,
+    // and the leader may be another spare node.
     peers: position < plan.size ? initialMembers : all,
     zone: zones.get(id) ?? null,
     join: position >= plan.size,

@@ -1,4 +1,7 @@
-/** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
+/**
+ * A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and
+ * faults.
+ */
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
@@ -33,7 +36,9 @@ export interface RunPlan extends HeavyLoad {
   readonly clients: number;
   /** The number of watchers, each on its own machine. */
   readonly watchers: number;
-  /** The number of client machines that send bursts of requests during a 'flood' fault, to overload the nodes. */
+  /**
+   * The number of client machines that send bursts of requests during a 'flood' fault, to overload the nodes.
+   */
   readonly floodMachines: number;
   /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
@@ -43,30 +48,47 @@ export interface RunPlan extends HeavyLoad {
   readonly protocols: 'all' | 'websocket';
   /** Whether a job archives the log. */
   readonly hasArchive: boolean;
-  /** Whether the availability audit also applies to nodes with slow disks. Its probes change the history of a run. */
+  /**
+   * Whether the availability audit also applies to nodes with slow disks. Its probes change the history of a
+   * run.
+   */
   readonly auditsImpairedNodes: boolean;
   readonly maxThinkMs: number;
   readonly linkQuality: LinkQuality;
-  /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */
+  /**
+   * Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from
+   * disk.
+   */
   readonly runtimeTuning: Partial<RuntimeTuning>;
-  /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
+  /**
+   * Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split
+   * results.
+   */
   readonly pages: Partial<NodeLimits>;
   /** Whether `stateLimits` are scaled down, and bulk clients use data that comes near them. */
   readonly isNearLimits: boolean;
-  /** Limits of responses, transactions and sessions. With a low `maxSessions`, some clients get no session. */
+  /**
+   * Limits of responses, transactions and sessions. With a low `maxSessions`, some clients get no session.
+   */
   readonly stateLimits: StateLimits;
-  /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
+  /**
+   * The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their
+   * logs.
+   */
   readonly snapshotLogBytes: number;
   /**
-   * Most reads pick their consistency level at random from this list. If it is empty, all reads are linearizable or
-   * local.
+   * Most reads pick their consistency level at random from this list. If it is empty, all reads are
+   * linearizable or local.
    */
   readonly readLevels: readonly RequestedReadLevel[];
   readonly rounds: readonly FaultRound[];
   readonly faults: readonly ScheduledFault[];
 }
 
-/** One part of a run: a fault phase until `healAtMs`, then a fault-free phase in which the cluster must recover. */
+/**
+ * One part of a run: a fault phase until `healAtMs`, then a fault-free phase in which the cluster must
+ * recover.
+ */
 export interface FaultRound {
   readonly fromMs: number;
   readonly healAtMs: number;

@@ -1,6 +1,7 @@
 /**
- * Checks that idle workers are woken. In a busy queue, the next push or the end of any job would hide a lost wake-up.
- * So this queue gets a few jobs at a time, no job ends before all have started, and no lease expires.
+ * Checks that idle workers are woken. In a busy queue, the next push or the end of any job would hide a lost
+ * wake-up. So this queue gets a few jobs at a time, no job ends before all have started, and no lease
+ * expires.
  */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import type { Db } from '../../../client/db.ts';

@@ -104,7 +104,10 @@ export class Producer {
     else this.#invariants.onRelease(options.dedupId);
   }
 
-  /** Pushes two jobs. Some transactions fail at their comparison, and some at the step that follows the pushes. */
+  /**
+   * Pushes two jobs. Some transactions fail at their comparison, and some at the step that follows the
+   * pushes.
+   */
   async #pushInTxn(db: Db): Promise<void> {
     const jobs = [this.#newJob('transaction'), this.#newJob('transaction')];
     const failsAt = this.#draws.pick(['nothing', 'nothing', 'comparison', 'step']);

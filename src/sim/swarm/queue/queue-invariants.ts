@@ -1,4 +1,7 @@
-/** The invariants of a queue, checked against what its producer and its workers see. Times are the simulator's true time. */
+/**
+ * The invariants of a queue, checked against what its producer and its workers see. Times are the simulator's
+ * true time.
+ */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import { ABANDONED_ERROR } from '../../../ops/queue-records.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
@@ -26,7 +29,9 @@ const EXISTENCE = {
 export type JobOrigin = keyof typeof EXISTENCE;
 type Attempt = Pick<Job, 'id' | 'attempt' | 'lastError' | 'lost'>;
 
-/** How a worker tries to end an attempt. `stored` is a transaction that stores a result and completes the job. */
+/**
+ * How a worker tries to end an attempt. `stored` is a transaction that stores a result and completes the job.
+ */
 export type AttemptOutcome =
   | { readonly how: 'handled' | 'stored' | 'failed' | 'failedForGood' }
   | { readonly how: 'givenBack'; readonly delayMs: number };
@@ -128,7 +133,8 @@ export class QueueInvariants {
     if (job.removal === 'acknowledged') this.violated(REMOVED, `${what} began`);
     if (held.lost.aborted) this.violated(ONE_HOLDER, `${what} began after its claim was lost`);
     if (isHeld(job)) this.violated(ONE_HOLDER, `${what} began before the last holder was told`);
-    // Only the end of a lease can use up an attempt that no handler has seen, or overrule the end that one asked for.
+    // Only the end of a lease can use up an attempt that no handler has seen, or overrule the end that one
+    // asked for.
     const wasAbandoned = held.lastError === ABANDONED_ERROR;
     const expected = (job.last?.held.attempt ?? 0) + (job.last?.end === 'givenBack' ? 0 : 1);
     if (
@@ -149,7 +155,9 @@ export class QueueInvariants {
     job.earliestMs = this.#now() + backoffMs(held);
   }
 
-  /** Called just before the worker ends the attempt. The cluster may accept that even if `lost` has aborted. */
+  /**
+   * Called just before the worker ends the attempt. The cluster may accept that even if `lost` has aborted.
+   */
   onEnd(name: string, held: Attempt, end: AttemptOutcome): void {
     const job = this.#job(name);
     if (job.last?.held !== held) return;

@@ -1,6 +1,7 @@
 /**
- * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile workers die, stop
- * and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is restored from a backup.
+ * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile
+ * workers die, stop and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is
+ * restored from a backup.
  */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import { Db } from '../../../client/db.ts';
@@ -93,7 +94,10 @@ export class QueueRun extends OperatorScenario {
     this.#hasFaults = false;
   }
 
-  /** The backup has every committed entry, so the invariants hold across it. The old workers go on, without a cluster. */
+  /**
+   * The backup has every committed entry, so the invariants hold across it. The old workers go on, without a
+   * cluster.
+   */
   async #restore(): Promise<void> {
     const { kernel, network, random, nodes } = this;
     await this.settle();

@@ -1,6 +1,7 @@
 /**
- * The fault `recover`. The operator runs the command whether or not it is needed, with any addresses, and confirms
- * whatever it asks for without looking. Commands are killed and repeated, also after the lost nodes have returned.
+ * The fault `recover`. The operator runs the command whether or not it is needed, with any addresses, and
+ * confirms whatever it asks for without looking. Commands are killed and repeated, also after the lost nodes
+ * have returned.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';

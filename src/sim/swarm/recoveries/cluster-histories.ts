@@ -1,6 +1,7 @@
 /**
- * Follows the first cluster and each of its recovered clusters. Each has one history, with its own invariants of Raft, although
- * they may run side by side. The clusters of a restore or of a second `init` are not followed.
+ * Follows the first cluster and each of its recovered clusters. Each has one history, with its own invariants
+ * of Raft, although they may run side by side. The clusters of a restore or of a second `init` are not
+ * followed.
  */
 import type { DurableState, Entry, LogIndex, MemberId } from '../../../raft/index.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
@@ -17,11 +18,16 @@ export class ClusterHistory {
   readonly recoveryOrigin: RecoveryOrigin | null;
   /** null until a node has loaded the cluster's first state. */
   revisions: { readonly first: number; last: number } | null = null;
-  /** The revision after each entry that was committed in its own term. Every newer log has such an entry (Raft §5.4.2). */
+  /**
+   * The revision after each entry that was committed in its own term. Every newer log has such an entry
+   * (Raft §5.4.2).
+   */
   readonly ofLeadersTerm = new Map<LogIndex, number>();
   /** The index at which each key of the writers was first seen in a state; 0 if it was taken over. */
   readonly keys = new Map<string, LogIndex>();
-  /** When each key was acknowledged, by this cluster or by an original cluster from which it was taken over. */
+  /**
+   * When each key was acknowledged, by this cluster or by an original cluster from which it was taken over.
+   */
   readonly acknowledged = new Map<string, number>();
   readonly retiredLogs = new Map<MemberId, DurableState>();
 
@@ -63,7 +69,10 @@ export class ClusterHistories {
     return this.#byMember.get(member);
   }
 
-  /** Takes every event before the checks do. Returns the recovered cluster that the event shows for the first time. */
+  /**
+   * Takes every event before the checks do. Returns the recovered cluster that the event shows for the first
+   * time.
+   */
   observe(seen: Observation, node: SimulatedNode): ClusterHistory | null {
     if (seen.type === 'started') this.#beginHistory(seen.node, seen.recovered);
     if ((seen.type !== 'opened' && seen.type !== 'bootstrapped') || seen.cluster === null) return null;
@@ -81,7 +90,10 @@ export class ClusterHistories {
     return recoveryOrigin === undefined ? null : (this.#byId.get(cluster) ?? null);
   }
 
-  /** The invariants expect a log from index 1 on. So empty entries stand for the first snapshot of a recovered cluster. */
+  /**
+   * The invariants expect a log from index 1 on. So empty entries stand for the first snapshot of a recovered
+   * cluster.
+   */
   #beginHistory(node: MemberId, recovered: DurableState): void {
     const history = this.of(node);
     const {

@@ -1,6 +1,6 @@
 /**
- * Follows every copy of each acknowledged write: in the log or state of a node, or in its `lost/`. A fault or the
- * operator may destroy the last copy, and the write then no longer counts. A node may not.
+ * Follows every copy of each acknowledged write: in the log or state of a node, or in its `lost/`. A fault or
+ * the operator may destroy the last copy, and the write then no longer counts. A node may not.
  *
  *   n1 and n2 have "x", which the recovered cluster on n3 lacks; both move it to lost/, rejoin, and delete that      <- broken
  */
@@ -107,7 +107,10 @@ export class LastCopyTracker {
     }
   }
 
-  /** Checks the end of a run. Returns the number of writes that are only in a `lost/`. @throws InvariantViolation */
+  /**
+   * Checks the end of a run. Returns the number of writes that are only in a `lost/`.
+   * @throws InvariantViolation
+   */
   checkServedOrReported(leader: SimulatedNode): number {
     const machine = leader.running?.runtime?.machine;
     const served = machine === undefined ? new Set() : keysInState(machine);

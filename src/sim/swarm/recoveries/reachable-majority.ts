@@ -1,6 +1,7 @@
 /**
- * Watches, from the start of one command on, which machines can reach a working majority: a leader and enough of its
- * voters, all without a fault and connected to each other. It looks at the simulated machines, not at their reports.
+ * Watches, from the start of one command on, which machines can reach a working majority: a leader and enough
+ * of its voters, all without a fault and connected to each other. It looks at the simulated machines, not at
+ * their reports.
  */
 import type { MemberId } from '../../../raft/index.ts';
 import type { Network } from '../../network/network.ts';

@@ -1,6 +1,6 @@
 /**
- * Reunites the nodes after recoveries, once the faults have ended. Old nodes must stop and a split brain must be reported
- * automatically. The operator then does what the nodes advise, until they are one cluster again.
+ * Reunites the nodes after recoveries, once the faults have ended. Old nodes must stop and a split brain must
+ * be reported automatically. The operator then does what the nodes advise, until they are one cluster again.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
@@ -113,7 +113,10 @@ export class Reconvergence {
       : `the cluster of ${silent.map(({ id }) => id).join(', ')} reports nothing`;
   }
 
-  /** Keeps the newest cluster that has data. Empties the nodes of the others, and the old nodes that never ask it. */
+  /**
+   * Keeps the newest cluster that has data. Empties the nodes of the others, and the old nodes that never ask
+   * it.
+   */
   #chooseCluster(): void {
     const { nodes, histories, wipe, isChecked } = this.#world;
     const kept = histories.all.findLast((history) => this.#nodesOf(history).length > 0);

@@ -1,4 +1,7 @@
-/** One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is killed. */
+/**
+ * One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is
+ * killed.
+ */
 
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import type { RecoveryAssessment } from '../../../server/restore/recovery/assessment.ts';

@@ -106,7 +106,10 @@ export class Recoveries {
     if (world.isChecked()) this.#invariants.observe(seen, node, history);
   }
 
-  /** Call it regularly. Between the faults, the operator adds the nodes that have returned. @throws InvariantViolation */
+  /**
+   * Call it regularly. Between the faults, the operator adds the nodes that have returned.
+   * @throws InvariantViolation
+   */
   check({ isHealed }: { readonly isHealed: boolean }): void {
     if (!this.#world.isChecked()) {
       this.#probe?.stop();

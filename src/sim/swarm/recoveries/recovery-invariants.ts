@@ -1,4 +1,7 @@
-/** The invariants of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
+/**
+ * The invariants of a recovery. They are checked against the nodes' logs and states, and against what clients
+ * were told.
+ */
 
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import type { StateMachine } from '../../../kv/index.ts';

@@ -1,6 +1,7 @@
 /**
- * A client that follows its cluster through recoveries. It puts new keys, and in between it writes and reads a register.
- * Each cluster has its own register, which begins empty, so its history can be checked without that of an original cluster.
+ * A client that follows its cluster through recoveries. It puts new keys, and in between it writes and reads
+ * a register. Each cluster has its own register, which begins empty, so its history can be checked without
+ * that of an original cluster.
  */
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { RandomStream } from '../../kernel/random.ts';

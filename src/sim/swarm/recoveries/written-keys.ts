@@ -1,4 +1,7 @@
-/** Finds the keys that `RecoveryWriter` puts. Each is written once and never deleted, so it stands for one write. */
+/**
+ * Finds the keys that `RecoveryWriter` puts. Each is written once and never deleted, so it stands for one
+ * write.
+ */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { bytes, getQuery } from '../../workload/requests/keys.ts';
@@ -8,7 +11,9 @@ export const KEY_PREFIX = 'K/';
 const RANGE = { start: bytes(KEY_PREFIX), end: bytes('K0') };
 const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
-/** Returns the keys that an entry tries to put. A write in a session that has ended is in the log, but fails. */
+/**
+ * Returns the keys that an entry tries to put. A write in a session that has ended is in the log, but fails.
+ */
 export function keysInEntry(entry: Entry): readonly string[] {
   return decodeEntryRequests(entry)
     .flatMap(({ operation }) => (operation.type === 'put' ? Buffer.from(operation.key).toString() : []))

@@ -1,6 +1,7 @@
 /**
- * Checks that `transact` is serializable. The reference model follows the committed log, and each run of a transaction's
- * function is repeated on a state of the model. The checks know nothing about the comparisons that the SDK sends.
+ * Checks that `transact` is serializable. The reference model follows the committed log, and each run of a
+ * transaction's function is repeated on a state of the model. The checks know nothing about the comparisons
+ * that the SDK sends.
  */
 import type { PageOptions } from '../../../client/arguments/options.ts';
 import type { Entry } from '../../../raft/index.ts';
@@ -16,7 +17,10 @@ const SERIALIZABLE = 'a transaction commits only if its reads still hold';
 const SNAPSHOT = 'a transaction reads one current snapshot';
 const DURABLE = 'an acknowledged transaction is in the log';
 
-/** Each run that writes also puts its ID into this key, which identifies its commit in the log. No range contains it. */
+/**
+ * Each run that writes also puts its ID into this key, which identifies its commit in the log. No range
+ * contains it.
+ */
 export const RECEIPT_KEY = 'Receipt';
 
 /** A buffered put, or a delete if there is no value. */
@@ -63,7 +67,10 @@ export class TransactInvariants {
     return attempt;
   }
 
-  /** Checks each commit in the entry, even if its client never gets the response. @throws InvariantViolation */
+  /**
+   * Checks each commit in the entry, even if its client never gets the response.
+   * @throws InvariantViolation
+   */
   onApplied(entry: Entry): void {
     const { index, term } = entry;
     if (index <= this.lastIndex) return;
@@ -100,7 +107,10 @@ export class TransactInvariants {
   }
 }
 
-/** Repeats the steps of a run on these records. Describes the first read whose result differs; null if there is none. */
+/**
+ * Repeats the steps of a run on these records. Describes the first read whose result differs; null if there
+ * is none.
+ */
 function firstMismatch({ steps }: Attempt, records: RecordMap): string | null {
   const values = new Map(records.values().map(({ key, value }) => [bytesToText(key), bytesToText(value)]));
   for (const [position, step] of steps.entries()) {

@@ -1,6 +1,7 @@
 /**
- * One run in which several clients call the SDK's `transact` with random range reads and writes on a few keys. Meanwhile
- * keys expire, the history is compacted, responses are lost, and nodes crash, sleep, are isolated and lose their directory.
+ * One run in which several clients call the SDK's `transact` with random range reads and writes on a few
+ * keys. Meanwhile keys expire, the history is compacted, responses are lost, and nodes crash, sleep, are
+ * isolated and lose their directory.
  */
 import { Db } from '../../../client/db.ts';
 import { isTransient } from '../../../client/engine/rules/retry-policy.ts';
@@ -80,7 +81,9 @@ export class TransactRun extends OperatorScenario {
     }
   }
 
-  /** Compacts the history, or sends a count comparison with any operator, of which `transact` uses only one. */
+  /**
+   * Compacts the history, or sends a count comparison with any operator, of which `transact` uses only one.
+   */
   async #interfere(): Promise<void> {
     const draws = this.#steps;
     const key = bytes(draws.pick(KEYS));

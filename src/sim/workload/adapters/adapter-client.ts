@@ -1,6 +1,6 @@
 /**
- * A client of the HTTP or etcd API. It sends random requests, one at a time and each to a random node, and records them
- * in the same history as the SDK's clients.
+ * A client of the HTTP or etcd API. It sends random requests, one at a time and each to a random node, and
+ * records them in the same history as the SDK's clients.
  */
 import { isMetadata } from '../../../ops/queries.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
@@ -63,8 +63,8 @@ export class AdapterClient {
   async #sendNext(): Promise<void> {
     const { name, draws, timing, protocol, levels, nodes, recording } = this.#parts;
     this.#count += 1;
-    // These protocols have no sessions, and do not remember the cluster or its revision. So each request is recorded as
-    // a client of its own.
+    // These protocols have no sessions, and do not remember the cluster or its revision. So each request is
+    // recorded as a client of its own.
     const unique = `${name}.${this.#count}`;
     let drawn: ProtocolRequest | null = null;
     while (drawn === null) {

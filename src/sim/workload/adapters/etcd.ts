@@ -1,6 +1,6 @@
 /**
- * Expresses requests as calls of etcd's service `KV`, in Protocol Buffers or in JSON, and reads the responses and
- * errors as a client of etcd does.
+ * Expresses requests as calls of etcd's service `KV`, in Protocol Buffers or in JSON, and reads the responses
+ * and errors as a client of etcd does.
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { CallContext } from '../../../etcd/contract/call-context.ts';

@@ -1,4 +1,6 @@
-/** Expresses requests as paths and parameters of `/v1/kv`, and reads the headers and bodies of the responses. */
+/**
+ * Expresses requests as paths and parameters of `/v1/kv`, and reads the headers and bodies of the responses.
+ */
 import { EventEmitter } from 'node:events';
 
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
@@ -29,8 +31,8 @@ type KeyRequestParts = readonly [method: string, key: Bytes, params: readonly st
 const EMPTY = new Uint8Array(0);
 
 /**
- * The errors with which the state machine rejects a write that is in the log. An HTTP response has too little of the
- * response for the checkers, so the write is recorded with an unknown outcome.
+ * The errors with which the state machine rejects a write that is in the log. An HTTP response has too little
+ * of the response for the checkers, so the write is recorded with an unknown outcome.
  */
 const LOGGED_FAILURES: ReadonlySet<string> = new Set(['CONFLICT', 'NOT_A_COUNTER', 'COUNTER_OVERFLOW']);
 

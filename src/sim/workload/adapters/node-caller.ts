@@ -1,6 +1,7 @@
 /**
- * Carries the calls of a client machine to the adapters of a node. A request and its response each take the network's
- * delay, and are lost if the link is blocked when they arrive. Sockets, HTTP parsing and HTTP/2 are not simulated.
+ * Carries the calls of a client machine to the adapters of a node. A request and its response each take the
+ * network's delay, and are lost if the link is blocked when they arrive. Sockets, HTTP parsing and HTTP/2 are
+ * not simulated.
  */
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
@@ -9,7 +10,9 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
 import type { IncomingRequest } from './protocol.ts';
 
-/** How much longer than a request's timeout the client waits, so that it can get the node's own timeout error. */
+/**
+ * How much longer than a request's timeout the client waits, so that it can get the node's own timeout error.
+ */
 export const TIMEOUT_GRACE_MS = 100;
 /** How long the adapter may wait for its share of the event loop. Other requests are applied meanwhile. */
 const TURN_MS = [0, 0, 1, 20];

@@ -20,8 +20,8 @@ export interface ProtocolRequest {
   /** What the request means, as the history records it. */
   readonly meaning: WorkloadRequest;
   /**
-   * Passes the request to the node's adapter, and returns what a client concludes from the response. Rejects with a
-   * `QuorateError` that has the outcome which the protocol promises.
+   * Passes the request to the node's adapter, and returns what a client concludes from the response. Rejects
+   * with a `QuorateError` that has the outcome which the protocol promises.
    */
   serve(arrival: IncomingRequest): Promise<ResponseMessage>;
 }

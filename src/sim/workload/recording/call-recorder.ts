@@ -1,8 +1,8 @@
 /**
- * Sends requests, and records each request and its response in the history that the checkers verify. If the outcome of
- * a write is unknown, the client asks the cluster whether the write was applied. If that query fails too, the write is
- * recorded as unknown and counts as pending forever. The history allows only one pending request for each client name,
- * so the client continues under a new name.
+ * Sends requests, and records each request and its response in the history that the checkers verify. If the
+ * outcome of a write is unknown, the client asks the cluster whether the write was applied. If that query
+ * fails too, the write is recorded as unknown and counts as pending forever. The history allows only one
+ * pending request for each client name, so the client continues under a new name.
  *
  *   sent ──► answered: recorded with its response
  *        └─► outcome unknown ──► ask the cluster ──► recorded as applied, with its response, or as never applied
@@ -65,9 +65,9 @@ export class CallRecorder {
   }
 
   /**
-   * Sends a request, records it in the history, and returns its response. If the outcome of a write is unknown, the
-   * cluster is asked for the stored response. Returns null if there was no response or the request was not applied.
-   * Rejects if the response violates an invariant.
+   * Sends a request, records it in the history, and returns its response. If the outcome of a write is
+   * unknown, the cluster is asked for the stored response. Returns null if there was no response or the
+   * request was not applied. Rejects if the response violates an invariant.
    */
   async send(request: WorkloadRequest, timeoutMs: number): Promise<ResponseMessage | null> {
     const callId = this.#recording.nextCallId();
@@ -164,7 +164,9 @@ export class CallRecorder {
     return await this.#resolveUnknownWrite(request, call, operation);
   }
 
-  /** Asks the cluster for the outcome of a write that failed with an unknown outcome, and records the result. */
+  /**
+   * Asks the cluster for the outcome of a write that failed with an unknown outcome, and records the result.
+   */
   async #resolveUnknownWrite(
     request: WorkloadRequest,
     call: RecordedCall,
@@ -189,8 +191,9 @@ export class CallRecorder {
   }
 
   /**
-   * Throws if the cluster reports that it has already discarded its response to this write. A session must store each
-   * response until the SDK acknowledges it, and the SDK never asks for a response that it has acknowledged.
+   * Throws if the cluster reports that it has already discarded its response to this write. A session must
+   * store each response until the SDK acknowledges it, and the SDK never asks for a response that it has
+   * acknowledged.
    */
   #checkResponseRetained(response: OperationResponse): void {
     if (response.type !== 'failure' || !DISCARDED_CODES.has(response.failure.code)) return;
@@ -252,12 +255,17 @@ function toRecordedRequest(request: WorkloadRequest): RecordedRequest {
 
 export const CALL_DEADLINE_INVARIANT = 'every call ends by its deadline';
 export const RESOLVE_TIMEOUT_MS = 4_000;
-/** How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does not. */
+/**
+ * How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does
+ * not.
+ */
 const TIMER_MS = 2;
 
 const DISCARDED_CODES: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'WRITE_CANCELED']);
 
-/** Error codes that a correct cluster never returns to a correct client, even under faults. They fail the run. */
+/**
+ * Error codes that a correct cluster never returns to a correct client, even under faults. They fail the run.
+ */
 const UNEXPECTED: ReadonlySet<string> = new Set([
   'INTERNAL',
   'FRAME_INVALID',

@@ -1,8 +1,8 @@
 import type { HistorySink } from './call-recorder.ts';
 
 /**
- * Starts and stops the main loop of a simulated client, and ensures that the loop never runs twice at the same time.
- * The loop function must return once `shouldRun` is false.
+ * Starts and stops the main loop of a simulated client, and ensures that the loop never runs twice at the
+ * same time. The loop function must return once `shouldRun` is false.
  */
 export class ClientLoop {
   readonly #recording: Pick<HistorySink, 'fail'>;

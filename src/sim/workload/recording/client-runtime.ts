@@ -1,4 +1,7 @@
-/** Helpers for simulated clients: sleeping in virtual time, and sending requests that the history does not record. */
+/**
+ * Helpers for simulated clients: sleeping in virtual time, and sending requests that the history does not
+ * record.
+ */
 
 import type { RequestPayload } from '../../../client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
@@ -31,7 +34,10 @@ export class ClientRuntime {
     });
   }
 
-  /** Sends a request without recording it in the history. Returns null if the request fails with a QuorateError. */
+  /**
+   * Sends a request without recording it in the history. Returns null if the request fails with a
+   * QuorateError.
+   */
   async sendUnrecorded(work: RequestPayload, timeoutMs = CALL_TIMEOUT_MS): Promise<ResponseMessage | null> {
     try {
       return await this.#driver.call(work, { timeoutMs, signal: undefined });
@@ -42,7 +48,10 @@ export class ClientRuntime {
   }
 }
 
-/** Returns the request for a lease whose id the cluster chooses. `grantedLeaseId` extracts the id from the response. */
+/**
+ * Returns the request for a lease whose id the cluster chooses. `grantedLeaseId` extracts the id from the
+ * response.
+ */
 export function leaseGrantRequest(ttlMs: number): RequestPayload {
   return { kind: 'write', operation: encodeOperation({ type: 'leaseGrant', id: 0n, ttlMs }) };
 }

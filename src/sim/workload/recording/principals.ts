@@ -6,8 +6,8 @@ import type { RandomStream } from '../../kernel/random.ts';
 const ADDRESSES = 3;
 
 /**
- * Chooses a client machine's identity at random: a user of its own, a user shared with other machines, a fixed
- * address, or an address that varies between connections.
+ * Chooses a client machine's identity at random: a user of its own, a user shared with other machines, a
+ * fixed address, or an address that varies between connections.
  */
 export function randomPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
   return draws.pick([

@@ -1,6 +1,6 @@
 /**
- * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself never fails,
- * but its connections do.
+ * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself
+ * never fails, but its connections do.
  */
 import { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ClientSocket, Platform, SocketEvents } from '../../../client/requests/platform.ts';
@@ -58,7 +58,8 @@ export class ClientHost implements HostProcess {
   }
 
   /**
-   * Runs a task at once. Any SDK task may settle a promise, so the simulation kernel must then run promise callbacks.
+   * Runs a task at once. Any SDK task may settle a promise, so the simulation kernel must then run promise
+   * callbacks.
    */
   run(task: () => void): void {
     this.#kernel.expectMicrotasks();

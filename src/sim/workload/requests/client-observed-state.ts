@@ -1,6 +1,6 @@
 /**
- * Tracks what a client has learnt from responses. The client uses this to generate conditions that are likely to hold,
- * and to pick revisions near the oldest and the newest readable revision.
+ * Tracks what a client has learnt from responses. The client uses this to generate conditions that are likely
+ * to hold, and to pick revisions near the oldest and the newest readable revision.
  */
 import type {
   Failure,

@@ -1,4 +1,7 @@
-/** Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be rejected. */
+/**
+ * Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be
+ * rejected.
+ */
 import type {
   CompactOperation,
   HistoricalQuery,
@@ -9,8 +12,8 @@ import type { KnownState } from './client-observed-state.ts';
 import { generateGet, generateScan } from './keys.ts';
 
 /**
- * Limits on how many revisions a historical read goes back; each read picks one limit at random. The large limit makes
- * some reads ask for a revision that is already compacted.
+ * Limits on how many revisions a historical read goes back; each read picks one limit at random. The large
+ * limit makes some reads ask for a revision that is already compacted.
  */
 const REVISIONS_BACK = [5, 20, 20, 120] as const;
 const FUTURE_REVISIONS = 3;
@@ -31,7 +34,8 @@ export function generateCompact(
   { revision, compactRevision }: KnownState,
 ): CompactOperation {
   const kind = draws.below(100);
-  // Sometimes draw a compaction that will probably be rejected: to a future revision, or to one already compacted.
+  // Sometimes draw a compaction that will probably be rejected: to a future revision, or to one already
+  // compacted.
   if (kind < 15) return { type: 'compact', revision: revision + draws.between(1, 300) };
   if (kind < 25) return { type: 'compact', revision: Math.max(1, compactRevision - draws.below(3)) };
   return { type: 'compact', revision: Math.max(1, revision - draws.below(60)) };

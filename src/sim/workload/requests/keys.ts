@@ -1,4 +1,6 @@
-/** The small set of keys that all simulated clients share, and functions that draw random reads of those keys. */
+/**
+ * The small set of keys that all simulated clients share, and functions that draw random reads of those keys.
+ */
 import type { GetQuery, KeyRange, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
@@ -6,8 +8,8 @@ import type { RandomStream } from '../../kernel/random.ts';
 export const SET_KEY_RANGE: KeyRange = { start: bytes('s'), end: bytes('t') };
 
 /**
- * The key ranges that clients use, in this order: all of the keys s0 … s5, two of those keys, a range without an upper
- * bound, a range with the counter n1 and the register r0, and a range that contains no keys.
+ * The key ranges that clients use, in this order: all of the keys s0 … s5, two of those keys, a range without
+ * an upper bound, a range with the counter n1 and the register r0, and a range that contains no keys.
  */
 const RANGES: readonly KeyRange[] = [
   SET_KEY_RANGE,

@@ -1,6 +1,6 @@
 /**
- * Draws writes on six records with long keys and large values. Together they have about 12 KiB, so that a transaction
- * that reads them a few times exceeds the scaled-down limits of swarm/plan/generate-plan.ts.
+ * Draws writes on six records with long keys and large values. Together they have about 12 KiB, so that a
+ * transaction that reads them a few times exceeds the scaled-down limits of swarm/plan/generate-plan.ts.
  */
 import type {
   Compare,

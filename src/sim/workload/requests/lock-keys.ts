@@ -1,7 +1,7 @@
 /**
- * The keys of the lock that simulated clients compete for, and the keys that the lock protects. Other clients sometimes
- * delete a range (keys.ts) that includes the keys of the lock's wait queue. Such a delete releases the lock, but leaves
- * the protected keys intact.
+ * The keys of the lock that simulated clients compete for, and the keys that the lock protects. Other clients
+ * sometimes delete a range (keys.ts) that includes the keys of the lock's wait queue. Such a delete releases
+ * the lock, but leaves the protected keys intact.
  */
 import type { FenceOperation, KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';

@@ -1,7 +1,7 @@
 /**
- * Draws random transactions: conditions of every kind on existing and missing keys and ranges, and steps that may
- * affect each other. Many transactions fail in the middle, some are rejected before they reach the log, and some only
- * read.
+ * Draws random transactions: conditions of every kind on existing and missing keys and ranges, and steps that
+ * may affect each other. Many transactions fail in the middle, some are rejected before they reach the log,
+ * and some only read.
  */
 import type {
   Compare,

@@ -1,5 +1,6 @@
 /**
- * Generates transactions of the kinds that applications use. random-transaction.ts generates fully random transactions.
+ * Generates transactions of the kinds that applications use. random-transaction.ts generates fully random
+ * transactions.
  *
  *   swap       if two registers are unchanged, both get a new value; otherwise both are read
  *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
@@ -38,8 +39,8 @@ function generateCompareAndSwap(draws: RandomStream, known: KnownState, unique: 
 }
 
 /**
- * Draws a transaction condition that compares the key with the record that the client last saw. The condition is
- * usually "the key is unchanged", and sometimes "the key has a newer version".
+ * Draws a transaction condition that compares the key with the record that the client last saw. The condition
+ * is usually "the key is unchanged", and sometimes "the key has a newer version".
  */
 function compareWithKnown(key: string, draws: RandomStream, { records }: KnownState): Compare {
   const known = records.get(key);
@@ -73,7 +74,8 @@ function generateNestedTxn(draws: RandomStream, known: KnownState, unique: strin
     do: [deleteStep(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
-  // Sometimes increment a key that usually holds text. That step then fails, and the earlier steps must be rolled back.
+  // Sometimes increment a key that usually holds text. That step then fails, and the earlier steps must be
+  // rolled back.
   const risky = increment(draws.chance(15) ? register : 'n0', 1n);
   return {
     type: 'txn',

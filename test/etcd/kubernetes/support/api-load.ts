@@ -52,7 +52,10 @@ export class ApiLoad {
     await waitFor(`${writes} writes`, () => (this.#acknowledged.length >= wanted ? true : undefined), 90_000);
   }
 
-  /** Stops the writers, and asserts that the watch has reported each change once and in order, without a break. */
+  /**
+   * Stops the writers, and asserts that the watch has reported each change once and in order, without a
+   * break.
+   */
   async finish(): Promise<LoadFigures> {
     this.#isStopped = true;
     await Promise.all(this.#writers);

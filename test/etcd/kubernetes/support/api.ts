@@ -1,4 +1,7 @@
-/** A client of the Kubernetes API that repeats no request. It reaches the hub through the socket of `kubectl proxy`. */
+/**
+ * A client of the Kubernetes API that repeats no request. It reaches the hub through the socket of
+ * `kubectl proxy`.
+ */
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';

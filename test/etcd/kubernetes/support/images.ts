@@ -1,4 +1,6 @@
-/** Images as archives for `ctr images import`, made from the programs of this machine. No registry is needed. */
+/**
+ * Images as archives for `ctr images import`, made from the programs of this machine. No registry is needed.
+ */
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -17,7 +17,10 @@ const CGROUPS = '/sys/fs/cgroup';
 /** containerd puts the containers of a kubelet here, if the kubelet does not manage control groups. */
 const CGROUP = 'k8s.io';
 
-/** Resolves when Kubernetes can run pods on all machines. Killing a returned process powers off the machine with its `id`. */
+/**
+ * Resolves when Kubernetes can run pods on all machines. Killing a returned process powers off the machine
+ * with its `id`.
+ */
 export async function startMachines(
   network: Network,
   plane: ControlPlane,
@@ -52,8 +55,9 @@ export async function startMachines(
 }
 
 /**
- * Gives all pods together the weight of the processors that they request, as a kubelet does that manages control groups.
- * Otherwise they share the weight of one process, and starve on a busy machine. Call it when the first pod runs.
+ * Gives all pods together the weight of the processors that they request, as a kubelet does that manages
+ * control groups. Otherwise they share the weight of one process, and starve on a busy machine. Call it when
+ * the first pod runs.
  */
 export async function reserveProcessors(count: number): Promise<void> {
   const weights = [
@@ -63,7 +67,10 @@ export async function reserveProcessors(count: number): Promise<void> {
   for (const { file, ofOne } of weights) if (existsSync(file)) await writeFile(file, String(count * ofOne));
 }
 
-/** Removes the control groups that killed containers leave behind. This fails until their processes have exited. */
+/**
+ * Removes the control groups that killed containers leave behind. This fails until their processes have
+ * exited.
+ */
 export async function removeControlGroups(): Promise<void> {
   // Version 1 has a directory for each controller.
   const parents = ['.', ...(await readdir(CGROUPS))].map((controller) =>
@@ -134,7 +141,10 @@ async function startDns(network: Network, { kubeconfig }: ControlPlane): Promise
   network.process('coredns').spawn(network.hub.command(programOf('coredns'), ['-conf', file]));
 }
 
-/** Returns volumes that every machine can mount, like network disks. Their kind is `local`, because `hostPath` ignores `fsGroup`. */
+/**
+ * Returns volumes that every machine can mount, like network disks. Their kind is `local`, because `hostPath`
+ * ignores `fsGroup`.
+ */
 async function createVolumes(network: Network): Promise<object[]> {
   const everywhere = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
   const volumes = Array.from({ length: VOLUMES }, async (_, index) => {

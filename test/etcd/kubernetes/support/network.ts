@@ -1,6 +1,7 @@
 /**
- * Hosts on one bridge. Each host is a network namespace without a name, which exists as long as one of its processes
- * does. So nothing changes in the network of this machine, and nothing remains after a crash of the test.
+ * Hosts on one bridge. Each host is a network namespace without a name, which exists as long as one of its
+ * processes does. So nothing changes in the network of this machine, and nothing remains after a crash of the
+ * test.
  */
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
@@ -26,7 +27,10 @@ export class Host {
     this.pid = pid;
   }
 
-  /** Returns a command that runs the program on this host. The program keeps the process id, so signals reach it. */
+  /**
+   * Returns a command that runs the program on this host. The program keeps the process id, so signals reach
+   * it.
+   */
   command(program: string, args: readonly string[]): Command {
     const found = findProgram(program) ?? program;
     return { program: 'nsenter', args: ['--target', String(this.pid), '--net', found, ...args] };
@@ -120,8 +124,8 @@ export class Network {
 }
 
 /**
- * Gives the tests of a file one network, and returns a function that returns it. The logs are printed if a test fails,
- * or if none has begun because the preparation failed.
+ * Gives the tests of a file one network, and returns a function that returns it. The logs are printed if a
+ * test fails, or if none has begun because the preparation failed.
  */
 export function networkOfFile(): () => Network {
   let network: Network;

@@ -77,7 +77,10 @@ export class Runbook {
     return printed;
   }
 
-  /** Pastes the steps as into an interactive shell, which continues after a failure. Returns both output streams. */
+  /**
+   * Pastes the steps as into an interactive shell, which continues after a failure. Returns both output
+   * streams.
+   */
   async paste(heading: string, selection: Selection = {}): Promise<string> {
     const commands = (await readSteps(heading, selection)).map(({ command }) => command);
     return await this.shell(['set +e +o pipefail', 'exec 2>&1', ...commands, 'true'].join('\n'));

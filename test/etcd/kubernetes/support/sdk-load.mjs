@@ -1,6 +1,6 @@
 /**
- * A program in a pod that uses the SDK with its defaults: it counts, reads the count, holds a lock and watches. It prints
- * one line of JSON with its totals after each round.
+ * A program in a pod that uses the SDK with its defaults: it counts, reads the count, holds a lock and
+ * watches. It prints one line of JSON with its totals after each round.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'quorate';

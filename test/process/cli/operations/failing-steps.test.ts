@@ -1,6 +1,6 @@
 /**
- * An operator pastes every block of a procedure from docs/operate, although one of its steps fails. No copy of the data
- * may be destroyed, and no further node may be stopped.
+ * An operator pastes every block of a procedure from docs/operate, although one of its steps fails. No copy
+ * of the data may be destroyed, and no further node may be stopped.
  * @module-tag long
  * @module-tag linux
  */
@@ -41,7 +41,10 @@ async function install(): Promise<Site> {
   return site;
 }
 
-/** Runs each block whatever became of the previous one, with `fault` in effect. Variables stay, as in a terminal. */
+/**
+ * Runs each block whatever became of the previous one, with `fault` in effect. Variables stay, as in a
+ * terminal.
+ */
 async function paste(site: Site, steps: readonly string[], fault = ''): Promise<string> {
   let out = '';
   for (const code of steps) {

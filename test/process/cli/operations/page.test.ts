@@ -1,5 +1,6 @@
 /**
- * Follows the pages of docs/operate with the commands that it extracts from them. programs.ts lists what is not real here.
+ * Follows the pages of docs/operate with the commands that it extracts from them. programs.ts lists what is
+ * not real here.
  * @module-tag long
  * @module-tag linux
  * @module-tag curl
@@ -162,7 +163,10 @@ async function install(operator: Operator): Promise<void> {
   expect(await waitFor('the token on n1', () => operator.site.type(scrape))).toContain('quorate_has_leader');
 }
 
-/** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
+/**
+ * The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the
+ * cluster.
+ */
 async function secure(operator: Operator): Promise<void> {
   const { site } = operator;
   await operator.follow('Connect');
@@ -298,7 +302,8 @@ async function recoverFromSurvivor(operator: Operator): Promise<void> {
   for (const address of [N2, N3]) await operator.kill(address);
   await site.newMachine(N3);
   await site.type(`ssh root@${N1} systemctl start quorate`);
-  // The page says to run the printed command. Its flags depend on whether n1 knows that n4's removal was committed.
+  // The page says to run the printed command. Its flags depend on whether n1 knows that n4's removal was
+  // committed.
   const preview = await site.type('until quorate recover --dry-run 2>&1; do sleep 1; done');
   const [printed = 'false'] = /(?<=Run )quorate recover .*--accept-loss/u.exec(preview) ?? [];
   const adapt = (code: string): string => code.replace('quorate recover --accept-loss', printed);
@@ -318,7 +323,10 @@ async function recoverFromSurvivor(operator: Operator): Promise<void> {
   expect(await site.type('quorate get app/orders/1')).toBe('without n1');
 }
 
-/** Makes a `quorate start` block replace the service of n3, with the lock and PID file that the imitated systemctl needs to stop it. */
+/**
+ * Makes a `quorate start` block replace the service of n3, with the lock and PID file that the imitated
+ * systemctl needs to stop it.
+ */
 function startByHand(code: string): string {
   if (!code.startsWith('quorate start')) return code;
   return `ssh root@${N3} 'systemctl stop quorate; exec 9>../lock; flock 9
@@ -335,7 +343,8 @@ async function restoreByHand(operator: Operator): Promise<void> {
   const [, restored] =
     /^All hosts have (\S+)$/mu.exec(await operator.follow('Restore without systemd')) ?? [];
   for (const address of ADDRESSES) await operator.kill(address);
-  // The later sections expect the data at the usual path, so the directory is renamed instead of changing the setting.
+  // The later sections expect the data at the usual path, so the directory is renamed instead of changing the
+  // setting.
   for (const address of ADDRESSES) {
     await site.type(
       `ssh root@${address} 'mv /var/lib/quorate old; mv ${restored} /var/lib/quorate; systemctl start quorate'`,
@@ -398,7 +407,10 @@ async function fingerprintOf(host: string): Promise<string> {
   }
 }
 
-/** Answers as a name server with one record for each address, always in the same order. A test cannot add a real name. */
+/**
+ * Answers as a name server with one record for each address, always in the same order. A test cannot add a
+ * real name.
+ */
 function resolveEveryNameTo(addresses: readonly string[]): void {
   const records = addresses.map((address) => ({ address, family: 4 }));
   const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: readonly unknown[]) => {

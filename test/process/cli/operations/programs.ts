@@ -1,4 +1,7 @@
-/** The programs that the pages of docs/operate use and that are not the real ones in their test. All others are real. */
+/**
+ * The programs that the pages of docs/operate use and that are not the real ones in their test. All others
+ * are real.
+ */
 
 /** These commands are not run: each program succeeds without an effect, for the given reason. */
 export const NOT_RUN: Readonly<Record<string, string>> = {
@@ -13,8 +16,8 @@ export const NOT_RUN: Readonly<Record<string, string>> = {
 const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|var)/#\1$root/\2/#g"`;
 
 /**
- * Shell scripts that imitate a program. A machine is the directory `$SITE/ADDRESS`. test/deploy/systemd.test.ts runs the service
- * with the real systemd.
+ * Shell scripts that imitate a program. A machine is the directory `$SITE/ADDRESS`.
+ * test/deploy/systemd.test.ts runs the service with the real systemd.
  */
 export const IMITATED: Readonly<Record<string, string>> = {
   ssh: `

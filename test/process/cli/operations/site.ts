@@ -18,8 +18,8 @@ const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 const KEEP_VARIABLES = 'export -p >../exported.$$ && mv ../exported.$$ ../exported';
 
 /**
- * The terminal of an operator, and machines that are directories with loopback addresses of their own. Needs Linux. Everything is
- * removed when the test ends.
+ * The terminal of an operator, and machines that are directories with loopback addresses of their own. Needs
+ * Linux. Everything is removed when the test ends.
  */
 export class Site {
   /** The working directory of the operator. */
@@ -71,7 +71,10 @@ export class Site {
     await writeFile(path.join(root, 'journal'), '');
   }
 
-  /** Runs commands in the terminal and returns their standard output. Exported variables stay. Rejects if a command fails. */
+  /**
+   * Runs commands in the terminal and returns their standard output. Exported variables stay. Rejects if a
+   * command fails.
+   */
   async type(commands: string): Promise<string> {
     // `bash -e` ignores a failure in the middle of an `&&` list.
     const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n[ $? = 0 ]\n${KEEP_VARIABLES}`;

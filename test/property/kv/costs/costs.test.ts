@@ -1,6 +1,7 @@
 /**
- * Sends every operation and query to stores with the largest data, and compares what the state machine has counted with
- * what it has really stored and encoded. sequences.test.ts covers what only several requests together can do.
+ * Sends every operation and query to stores with the largest data, and compares what the state machine has
+ * counted with what it has really stored and encoded. sequences.test.ts covers what only several requests
+ * together can do.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

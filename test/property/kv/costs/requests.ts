@@ -1,6 +1,6 @@
 /**
- * Generates the most expensive requests for a store from the table of operations. A new operation needs nothing here. A
- * new field type or query needs a row, or this file does not compile.
+ * Generates the most expensive requests for a store from the table of operations. A new operation needs
+ * nothing here. A new field type or query needs a row, or this file does not compile.
  */
 import { encodeChanges } from '../../../../src/kv/access/change-codec.ts';
 import type {
@@ -100,7 +100,10 @@ const COMPARES: readonly Compare[] = [
   { target: RANGE, operator: '!=', operand: { type: 'value', value: bytes('other') } },
 ];
 
-/** How often a step is repeated on each level of a transaction. The last shape has nearly the most items allowed. */
+/**
+ * How often a step is repeated on each level of a transaction. The last shape has nearly the most items
+ * allowed.
+ */
 const SHAPES: readonly (readonly number[])[] = [[5], [40], [23, 23, 23]];
 
 export interface CostlyRequest {
@@ -185,7 +188,9 @@ export type FieldValues = { readonly [T in keyof FieldTypes]?: FieldTypes[T] | u
   readonly dedupId?: Uint8Array;
 };
 
-/** One builder for each operation that an unprivileged user may send. It takes the values of some field types. */
+/**
+ * One builder for each operation that an unprivileged user may send. It takes the values of some field types.
+ */
 export const USER_OPERATIONS = Object.entries(SPECS)
   .filter(([, { permission }]) => permission !== 'admin' && permission !== 'leader')
   .map(([type, { request }]) => (given: FieldValues): Operation => {

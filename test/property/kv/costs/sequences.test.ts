@@ -1,7 +1,8 @@
 /**
- * Searches for request sequences with which one user stalls another, or grows a full store. Nothing here is specific to
- * an operation: stores are built by repeating pairs of operations from their table, each kind of record that appears is
- * overwritten with expensive content, and then every operation is sent in a burst through a real node loop.
+ * Searches for request sequences with which one user stalls another, or grows a full store. Nothing here is
+ * specific to an operation: stores are built by repeating pairs of operations from their table, each kind of
+ * record that appears is overwritten with expensive content, and then every operation is sent in a burst
+ * through a real node loop.
  * @module-tag long
  */
 import { expect, test } from 'vitest';
@@ -63,7 +64,9 @@ function overwrite(node: SharedNode, kind: string, value: Uint8Array): SharedNod
   return node;
 }
 
-/** Yields a store for each pair that creates a new kind of record, and its variants with overwritten records. */
+/**
+ * Yields a store for each pair that creates a new kind of record, and its variants with overwritten records.
+ */
 function* reachableStores(profile: FieldValues): Generator<[name: string, create: () => SharedNode]> {
   const known = new Set(['bystander']);
   for (const pair of PAIRS) {

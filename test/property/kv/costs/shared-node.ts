@@ -38,7 +38,10 @@ export class SharedNode {
     this.#fixture.settle(this.#nowMs);
   }
 
-  /** Sends the operations in bursts. Returns the most metered work, in microseconds, that the bystander waited for. */
+  /**
+   * Sends the operations in bursts. Returns the most metered work, in microseconds, that the bystander waited
+   * for.
+   */
   send(operations: readonly Operation[]): number {
     let longestUs = 0;
     for (let from = 0; from < operations.length; from += BURST) {

@@ -11,7 +11,9 @@ import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { applyRules } from '../../../support/access-rules.ts';
 import { between, bytes, compact, remove, request } from '../../../unit/kv/store.ts';
 
-/** An eighth of the sessions and of their bytes, so that few requests fill them. Each has the usual reserve. */
+/**
+ * An eighth of the sessions and of their bytes, so that few requests fill them. Each has the usual reserve.
+ */
 export const LIMITS = {
   ...STATE_LIMITS,
   // Enough to fill a response. With the real limit, each rejected transaction would take seconds.

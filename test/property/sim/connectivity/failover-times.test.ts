@@ -1,6 +1,6 @@
 /**
- * The times and counts of elections that test/faults and test/containers measure on real nodes, with default settings.
- * Here they are exact, so `npm test` can assert them.
+ * The times and counts of elections that test/faults and test/containers measure on real nodes, with default
+ * settings. Here they are exact, so `npm test` can assert them.
  */
 import { describe, expect, test } from 'vitest';
 

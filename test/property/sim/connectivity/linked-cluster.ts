@@ -1,6 +1,6 @@
 /**
- * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the simulator's
- * parts and checks all invariants, with no other faults than those of the test.
+ * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the
+ * simulator's parts and checks all invariants, with no other faults than those of the test.
  */
 import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/state/open-watch.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
@@ -57,7 +57,8 @@ export interface LinkedClusterOptions {
   /** The rate at which nodes check their disks. @default that of the product, which begins after a minute */
   readonly scrubPace?: ScrubSchedule;
   /**
-   * Uses real sizes for limits and snapshot chunks, and this amount of log between two snapshots. @default small,
+   * Uses real sizes for limits and snapshot chunks, and this amount of log between two snapshots.
+   * @default small,
    * random sizes
    */
   readonly realSizes?: { readonly snapshotLogBytes: number };
@@ -257,7 +258,9 @@ export class LinkedCluster implements SimulationContext {
     while (left.size > 0) await this.run(100);
   }
 
-  /** The additional client makes a put that must fail. Returns the code of its error and the time until then. */
+  /**
+   * The additional client makes a put that must fail. Returns the code of its error and the time until then.
+   */
   async rejection(timeoutMs: number): Promise<Rejection> {
     const sinceMs = this.nowMs;
     const rejections: Rejection[] = [];

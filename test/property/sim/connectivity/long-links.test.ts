@@ -9,8 +9,8 @@ import { LinkedCluster } from './linked-cluster.ts';
 
 const PREMISES = {
   timing: { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 },
-  // A random limit could allow only one append of 256 bytes in transit, which is too little for the clients over
-  // such distances.
+  // A random limit could allow only one append of 256 bytes in transit, which is too little for the clients
+  // over such distances.
   realSizes: { snapshotLogBytes: 64 * 1_024 * 1_024 },
 };
 /** For connections, the first membership and two elections, which each take a few round trips. */

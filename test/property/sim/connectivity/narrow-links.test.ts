@@ -1,5 +1,6 @@
 /**
- * Complete nodes on links of 10 Mbit/s while one of them catches up. Large messages must not delay urgent ones.
+ * Complete nodes on links of 10 Mbit/s while one of them catches up. Large messages must not delay urgent
+ * ones.
  *
  * @module-tag long
  */

@@ -29,8 +29,8 @@ async function runUntil(cluster: LinkedCluster, done: () => boolean, withinMs: n
 }
 
 /**
- * There must be a stable leader within 4 E of the start and of the moment when the first leader's process is paused,
- * until the end of the test.
+ * There must be a stable leader within 4 E of the start and of the moment when the first leader's process is
+ * paused, until the end of the test.
  */
 async function expectStableLeaders(
   seed: number,

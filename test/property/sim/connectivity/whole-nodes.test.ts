@@ -1,6 +1,6 @@
 /**
- * Tests with complete nodes and clients what the core guarantees for partially connected networks and partially
- * failed leaders (Omni-Paxos).
+ * Tests with complete nodes and clients what the core guarantees for partially connected networks and
+ * partially failed leaders (Omni-Paxos).
  */
 import { describe, expect, test } from 'vitest';
 

@@ -22,8 +22,8 @@ interface Memory {
 }
 
 /**
- * A directory with blocks of several terms, one of which was rewritten by a truncation, a genesis, and a final
- * watermark.
+ * A directory with blocks of several terms, one of which was rewritten by a truncation, a genesis, and a
+ * final watermark.
  */
 async function smallDirectory(): Promise<DiskImage> {
   const storage = new StorageFixture(1);

@@ -13,7 +13,9 @@ import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { SnapshotFixture } from './snapshot-fixture.ts';
 import { StorageFixture } from './storage-fixture.ts';
 
-/** Writes above the watermark. Only peers can notice that some of them are lost (docs/internals/storage.md). */
+/**
+ * Writes above the watermark. Only peers can notice that some of them are lost (docs/internals/storage.md).
+ */
 function unvouched(history: readonly Model[]): number {
   let count = 1;
   let size = 0;
@@ -291,8 +293,8 @@ describe('a disk on which one operation fails', () => {
 });
 
 /**
- * Applies these faults to the next operation, or to all up to the next one of a kind. Then the disk is healthy
- * again.
+ * Applies these faults to the next operation, or to all up to the next one of a kind. Then the disk is
+ * healthy again.
  */
 function fallIll(
   storage: StorageFixture,

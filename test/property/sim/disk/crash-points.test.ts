@@ -22,7 +22,8 @@ const anyScript: fc.Arbitrary<Script> = fc.record({
 });
 
 /**
- * Truncates inside a block that the watermark covers. Only in this case the watermark is written before the log.
+ * Truncates inside a block that the watermark covers. Only in this case the watermark is written before the
+ * log.
  */
 const TRUNCATIONS: readonly [Script][] = Array.from({ length: 8 }, (_, seed) => [
   {

@@ -11,7 +11,9 @@ import { StorageFixture } from './storage-fixture.ts';
 
 export type Action =
   | { readonly type: 'write'; readonly step: Step }
-  /** Creates a snapshot of almost the whole log. Two snapshots are kept, and the log from the older one on. */
+  /**
+   * Creates a snapshot of almost the whole log. Two snapshots are kept, and the log from the older one on.
+   */
   | { readonly type: 'make' }
   /**
    * Receives another node's snapshot whose position is relative to the end of the log. Then the log is opened
@@ -19,7 +21,9 @@ export type Action =
    */
   | { readonly type: 'fetch'; readonly ahead: number };
 
-/** A directory with snapshots. After a crash, acknowledged data must exist, and deleted data may still exist. */
+/**
+ * A directory with snapshots. After a crash, acknowledged data must exist, and deleted data may still exist.
+ */
 export class SnapshotFixture extends StorageFixture {
   /** Finished snapshots that were not deleted. */
   kept: readonly SnapshotManifest[] = [];
@@ -32,8 +36,8 @@ export class SnapshotFixture extends StorageFixture {
   }
 
   /**
-   * The snapshots that must exist with this log. If the log began again after a snapshot, earlier snapshots may be
-   * missing.
+   * The snapshots that must exist with this log. If the log began again after a snapshot, earlier snapshots
+   * may be missing.
    */
   keptBeside(found: Model): readonly SnapshotManifest[] {
     const { base } = this.acknowledged;
@@ -44,7 +48,8 @@ export class SnapshotFixture extends StorageFixture {
   }
 
   /**
-   * Reads all snapshots that a new process finds and returns whether they are correct; null if the process died.
+   * Reads all snapshots that a new process finds and returns whether they are correct; null if the process
+   * died.
    */
   async readAll(): Promise<boolean | null> {
     const { snapshots } = this.directory;

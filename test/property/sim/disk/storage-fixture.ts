@@ -19,7 +19,9 @@ export const CHUNK_BYTES = 2_048;
 /** Turns a promise that never settles into a failure. */
 const WAIT_TIMEOUT_MS = 60_000;
 
-/** The real storage code on one simulated disk, with any number of processes, and a simple model of its log. */
+/**
+ * The real storage code on one simulated disk, with any number of processes, and a simple model of its log.
+ */
 export class StorageFixture {
   readonly kernel = new Kernel();
   readonly disk: SimulatedDisk;
@@ -89,8 +91,8 @@ export class StorageFixture {
   }
 
   /**
-   * Returns true if the write was acknowledged, and false if the process died before that. Rejects if the storage
-   * failed.
+   * Returns true if the write was acknowledged, and false if the process died before that. Rejects if the
+   * storage failed.
    */
   async write(step: Step): Promise<boolean> {
     this.#seq += 1;

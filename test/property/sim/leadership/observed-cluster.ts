@@ -74,7 +74,10 @@ export class ObservedCluster extends LinkedCluster {
     await this.run(1_000);
   }
 
-  /** Sends puts at a fixed rate, and returns the median latency of those that complete. A failed put fails the run. */
+  /**
+   * Sends puts at a fixed rate, and returns the median latency of those that complete. A failed put fails the
+   * run.
+   */
   async runWithPuts(forMs: number, timeoutMs = PUT_TIMEOUT_MS): Promise<number> {
     const latenciesMs: number[] = [];
     for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += PUT_INTERVAL_MS) {
@@ -92,7 +95,10 @@ export class ObservedCluster extends LinkedCluster {
     return outcomes[0];
   }
 
-  /** Restarts a node whose first log read takes `REPLAY_MS`. Meanwhile it stores new entries, but applies none. */
+  /**
+   * Restarts a node whose first log read takes `REPLAY_MS`. Meanwhile it stores new entries, but applies
+   * none.
+   */
   async restartWithSlowReplay(node: SimulatedNode): Promise<void> {
     node.crash('kill');
     await this.run(1_000);

@@ -74,7 +74,9 @@ function forge(call: ClientOperation, log: readonly CommittedEntry[], entry: num
   return response.type === 'failure' ? null : as('done', response);
 }
 
-/** Returns the response that the write would have got without fences, so that nothing else is wrong with it. */
+/**
+ * Returns the response that the write would have got without fences, so that nothing else is wrong with it.
+ */
 function withoutFences(operation: Operation, before: readonly CommittedEntry[]): OperationResponse {
   const machine = createStateMachine();
   for (const { index, clusterTimeMs, requests, term } of before) {

@@ -92,8 +92,8 @@ function triedAllOrders(history: History): boolean {
 }
 
 /**
- * A model in which leases end only by calls, even without keys. Otherwise the search determines a lease's end only if
- * it matters.
+ * A model in which leases end only by calls, even without keys. Otherwise the search determines a lease's end
+ * only if it matters.
  */
 function withEndsInSight(): StoreModel {
   const model = storeModel({ keys: KEYS, leases: LEASES, granted: new Set() });

@@ -1,5 +1,6 @@
 /**
- * Tests the search alone, with registers. Few values and much concurrency often lead it into wrong branches first.
+ * Tests the search alone, with registers. Few values and much concurrency often lead it into wrong branches
+ * first.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
- * Runs transactions on the real state machine, sequentially and concurrently. Both checkers must accept its responses
- * and reject falsified ones.
+ * Runs transactions on the real state machine, sequentially and concurrently. Both checkers must accept its
+ * responses and reject falsified ones.
  */
 import { describe, expect, test } from 'vitest';
 
@@ -27,7 +27,8 @@ interface Recorded {
 }
 
 /**
- * Runs the operations sequentially on one machine. Each can overlap the one before it, and some answers are lost.
+ * Runs the operations sequentially on one machine. Each can overlap the one before it, and some answers are
+ * lost.
  */
 function record(seed: number, length: number): Recorded {
   const machine = createStateMachine();
@@ -118,8 +119,8 @@ describe('transactions, reads of earlier revisions and compactions', () => {
 });
 
 /**
- * Returns the operation with the result of its other branch, or with a counter that is wrong by one. Returns null if
- * there is nothing to falsify.
+ * Returns the operation with the result of its other branch, or with a counter that is wrong by one. Returns
+ * null if there is nothing to falsify.
  */
 function forge(operation: ClientOperation): ClientOperation | null {
   if (operation.type !== 'write' || operation.outcome.type !== 'ok') return null;
@@ -133,7 +134,10 @@ function forge(operation: ClientOperation): ClientOperation | null {
   return { ...operation, outcome: { type: 'ok', output: forged } };
 }
 
-/** Returns the operation with one record more or fewer in a read of an earlier revision, or null if it has none. */
+/**
+ * Returns the operation with one record more or fewer in a read of an earlier revision, or null if it has
+ * none.
+ */
 function forgeHistoricalRead(operation: ClientOperation): ClientOperation | null {
   if (operation.type !== 'write' || operation.outcome.type !== 'ok') return null;
   const { output } = operation.outcome;

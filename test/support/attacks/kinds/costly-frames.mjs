@@ -8,7 +8,10 @@ const LINEARIZABLE = 0;
 const GET = 1;
 const TXN = 4;
 
-/** A transaction that compares the version of one key 128 times and has no operations (src/wire/operations/txn-codec.ts). */
+/**
+ * A transaction that compares the version of one key 128 times and has no operations
+ * (src/wire/operations/txn-codec.ts).
+ */
 const COMPARE = Buffer.concat([Buffer.of(2, 1, 0), uint(1, 2), Buffer.from('a'), uint(0, 8)]);
 const COMPARES = Buffer.concat([
   Buffer.of(1, 5, 0, 0),

@@ -17,7 +17,8 @@ const DEAF_SHARE = 0.3;
 export const attack = {
   title: 'random valid requests at the limits for length, size and number',
   full: { forMs: 60_000, connections: 100, seed: null },
-  // With twice as many, two processors and one disk are too little for what three nodes have to copy and sync.
+  // With twice as many, two processors and one disk are too little for what three nodes have to copy and
+  // sync.
   small: { forMs: 8_000, connections: 8, seed: 1 },
   async run({ cluster, size, localAddress, signal }) {
     const seed = size.seed ?? Math.floor(Math.random() * 2 ** 32);

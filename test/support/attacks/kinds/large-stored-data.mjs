@@ -72,7 +72,11 @@ function txn(steps) {
   return { type: 'txn', when: [], do: steps, otherwise: [] };
 }
 
-/** Sends the operation in a new session, and never acknowledges the response. @param {import('ws').WebSocket} socket @param {Operation} operation */
+/**
+ * Sends the operation in a new session, and never acknowledges the response.
+ * @param {import('ws').WebSocket} socket
+ * @param {Operation} operation
+ */
 async function inNewSession(socket, operation) {
   socket.send(frameOf([{ type: 'sessionOpen', ttlMs: 600_000 }]));
   for await (const [frame] of on(socket, 'message', { close: ['close'] })) {

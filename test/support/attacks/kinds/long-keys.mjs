@@ -3,7 +3,10 @@ import { connect } from 'quorate';
 
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;
-/** The SDK retries a write that is rejected with NO_SPACE for this long, so the full nodes stay under pressure. */
+/**
+ * The SDK retries a write that is rejected with NO_SPACE for this long, so the full nodes stay under
+ * pressure.
+ */
 const WRITE_MS = 10_000;
 const KEYS_AT_ONCE = 100;
 const WRITERS = 4;
@@ -44,7 +47,10 @@ export const attack = {
   },
 };
 
-/** Deletes the keys and waits until the node accepts writes again. @param {Awaited<ReturnType<typeof connect>>} db */
+/**
+ * Deletes the keys and waits until the node accepts writes again.
+ * @param {Awaited<ReturnType<typeof connect>>} db
+ */
 async function takenAgain(db) {
   await db.delete({ prefix: '0' });
   const until = performance.now() + RECOVERY_MS;

@@ -29,7 +29,10 @@ const compare = [{ ...keys, target: 2, result: 1, mod_revision: 1 }];
 const success = [{ request_range: range }, { request_txn: { compare, success: [{ request_put: put }] } }];
 const watch = { ...keys, start_revision: 1, filters: [0], prev_kv: true, watch_id: 0, fragment: true };
 
-/** Methods that change the members or the leader are left out. @type {readonly (readonly [string, string, string, object])[]} */
+/**
+ * Methods that change the members or the leader are left out.
+ * @type {readonly (readonly [string, string, string, object])[]}
+ */
 const CALLS = [
   ['etcdserverpb.KV/Range', 'kv/range', 'RangeRequest', range],
   ['etcdserverpb.KV/Put', 'kv/put', 'PutRequest', put],

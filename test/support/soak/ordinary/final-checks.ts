@@ -1,4 +1,7 @@
-/** The end of the long run: the programs stop, the nodes agree, and the archive gives a new cluster the same data. */
+/**
+ * The end of the long run: the programs stop, the nodes agree, and the archive gives a new cluster the same
+ * data.
+ */
 import path from 'node:path';
 import type { Db } from 'quorate';
 

@@ -4,7 +4,10 @@ import { median } from '../../trials/figures.mjs';
 /** The default of `historyRetentionRevisions`. Until the history is this long, a node grows by design. */
 export const RETAINED_REVISIONS = 1_000_000;
 
-/** `slack` is growth that counts as noise, beside `NOISE_SHARE`. A resource with `cycles` rises and falls by itself. */
+/**
+ * `slack` is growth that counts as noise, beside `NOISE_SHARE`. A resource with `cycles` rises and falls by
+ * itself.
+ */
 export const RESOURCES = {
   memory: { title: 'resident memory, MiB', slack: 64, cycles: true },
   heap: { title: 'live heap, MiB', slack: 4, cycles: true },
@@ -39,7 +42,10 @@ export interface Evaluation {
   readonly peak: number;
 }
 
-/** Compares the last third of the run with the middle one. `historyFullAtMs` is null if the history is not full. */
+/**
+ * Compares the last third of the run with the middle one. `historyFullAtMs` is null if the history is not
+ * full.
+ */
 export function evaluate(
   { resource, points }: Series,
   durationMs: number,

@@ -1,4 +1,7 @@
-/** The faults of the long run, one at a time. A restart would hide a leak, so n1 is killed only by the last one. */
+/**
+ * The faults of the long run, one at a time. A restart would hide a leak, so n1 is killed only by the last
+ * one.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';

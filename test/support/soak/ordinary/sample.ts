@@ -1,4 +1,7 @@
-/** Reads what the processes of the long run use, from /proc, from their directories and from the nodes' status. */
+/**
+ * Reads what the processes of the long run use, from /proc, from their directories and from the nodes'
+ * status.
+ */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 

@@ -54,8 +54,8 @@ test('a client that got a lock after the history was compacted is still notified
 });
 
 /**
- * Rejects the first watch permanently, as nodes do while a permission is missing. `rejected` resolves when that
- * has happened.
+ * Rejects the first watch permanently, as nodes do while a permission is missing. `rejected` resolves when
+ * that has happened.
  */
 function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> } {
   const { watch } = store.node.script;

@@ -69,8 +69,8 @@ test('handlers that compute after a read keep their jobs, although together they
   tags: ['long'],
 }, async () => {
   await withJobs(20, async (db, store) => {
-    // Without latency, each read would be answered before the next handlers have started. One slow read must not
-    // make the worker forget that its handlers compute.
+    // Without latency, each read would be answered before the next handlers have started. One slow read must
+    // not make the worker forget that its handlers compute.
     const latenciesMs = [5, 20, 80];
     store.scheduleReadResponse = (respond) => void setTimeout(respond, latenciesMs.shift() ?? 20);
     const errors = [] as unknown[];

@@ -27,7 +27,9 @@ function advanceTo(store: StoreNode, timeMs: number): void {
   store.apply({ type: 'keyExpire', limit: 100 });
 }
 
-/** Returns what is left once the workers have revoked their leases, for which the end of a job does not wait. */
+/**
+ * Returns what is left once the workers have revoked their leases, for which the end of a job does not wait.
+ */
 async function leftovers(db: Db): Promise<readonly string[]> {
   await waitForContenders(db, '~queue/mails#worker/', 0);
   return await leftoverKeysAndLeases(db);

@@ -13,7 +13,10 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-/** Rejects all requests and cuts the connections, until the returned function is called. No lease expires meanwhile. */
+/**
+ * Rejects all requests and cuts the connections, until the returned function is called. No lease expires
+ * meanwhile.
+ */
 function beginOutage({ node }: StoreNode): () => void {
   const { script } = node;
   node.script = {

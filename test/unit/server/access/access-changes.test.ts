@@ -1,4 +1,7 @@
-/** Changes the files and the rules of a running node, and checks which connections stay open and which are rejected. */
+/**
+ * Changes the files and the rules of a running node, and checks which connections stay open and which are
+ * rejected.
+ */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, mkdtemp, rm } from 'node:fs/promises';

@@ -73,7 +73,10 @@ test('addresses take turns at hashing', async () => {
   expect(done).toEqual(['a', 'b', 'a', 'a']);
 });
 
-/** Returns the login of a node whose time stands still, and at which `app` has logged in from the address `home`. */
+/**
+ * Returns the login of a node whose time stands still, and at which `app` has logged in from the address
+ * `home`.
+ */
 async function afterFirstLogin() {
   const checks = new PasswordVerifier(() => 0);
   const logIn = async (client: LoginClient, password = 'secret', user = 'app'): Promise<string> =>

@@ -1,4 +1,6 @@
-/** What a follower and a leader do with a forwarded request. The simulator runs both together, under faults. */
+/**
+ * What a follower and a leader do with a forwarded request. The simulator runs both together, under faults.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 

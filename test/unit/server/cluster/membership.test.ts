@@ -168,7 +168,8 @@ describe('a learner', () => {
 });
 
 /**
- * n1 is the leader and supports level 4. The other nodes support the given levels, and connect at the same time.
+ * n1 is the leader and supports level 4. The other nodes support the given levels, and connect at the same
+ * time.
  */
 function raised(others: Readonly<Record<string, number>>, given: Given = {}, connectedMs = 10_000) {
   const clock = new ManualClock();

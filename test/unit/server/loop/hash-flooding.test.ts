@@ -8,7 +8,10 @@ import { request } from '../../kv/store.ts';
 
 const COUNT = 6_000;
 
-/** One step of a hash: a multiplication by an odd number, or an exclusive or with the value shifted to the right. */
+/**
+ * One step of a hash: a multiplication by an odd number, or an exclusive or with the value shifted to the
+ * right.
+ */
 type Step = { readonly times: bigint; readonly plus?: bigint } | { readonly shift: bigint };
 
 /** `ComputeLongHash` and `ComputeUnseededHash` of V8's src/utils/utils.h. */
@@ -32,7 +35,8 @@ const HASH_OF_NUMBERS: readonly Step[] = [
 /** Returns the value that has this hash. */
 function unhashed(hash: bigint, steps: readonly Step[], bits: number): bigint {
   return steps.reduceRight((after, step) => {
-    // Each round gets more bits right: for a shift at least four, and by Newton's method twice as many of the inverse.
+    // Each round gets more bits right: for a shift at least four, and by Newton's method twice as many of the
+    // inverse.
     let value = 1n;
     for (let round = 0; round < 8; round += 1) {
       value =

@@ -67,8 +67,8 @@ interface FixtureOptions {
 }
 
 /**
- * A real node loop with a real core and state machine. The test provides the disk, the peers, the clients and the
- * clock.
+ * A real node loop with a real core and state machine. The test provides the disk, the peers, the clients and
+ * the clock.
  */
 export class LoopFixture {
   readonly toPeer: PeerMessage[] = [];

@@ -334,8 +334,8 @@ describe('a leader', () => {
     fixture.loop.step({ type: 'stop' }, 610);
     for (let now = 610; now <= 1_310; now += 50) fixture.acknowledge(1, now);
     const offers = fixture.sent('raft').filter(({ message }) => message.type === 'timeoutNow');
-    // Twelve offers, one with each heartbeat, go to the first successor. After an election timeout, another one is
-    // chosen.
+    // Twelve offers, one with each heartbeat, go to the first successor. After an election timeout, another
+    // one is chosen.
     expect(offers.length).toBeGreaterThan(12);
     expect(fixture.stopped).toBe(false);
   });

@@ -190,8 +190,9 @@ test('a principal with weight 3 gets three shares of a turn', () => {
 });
 
 /**
- * Runs the intake for a second, at one turn per millisecond, with one bulk principal that always has a backlog and another
- * principal that sends a ping every `everyMs`. Returns the milliseconds in which the bulk principal was served.
+ * Runs the intake for a second, at one turn per millisecond, with one bulk principal that always has a
+ * backlog and another principal that sends a ping every `everyMs`. Returns the milliseconds in which the bulk
+ * principal was served.
  */
 function servedMsBeside(everyMs: number, weights?: PrincipalWeights): number {
   const intake = new Intake(weights);

@@ -7,8 +7,8 @@ import { nodeId } from '../../../property/raft/ids.ts';
 const entry = (index: number): Entry => ({ index, term: 1, kind: 'command', data: new Uint8Array(0) });
 
 /**
- * n1 has applied entry 1 at 1,000 ms, and others have applied entry 2 at 2,000. At 3,000, n1 answers from its own
- * state.
+ * n1 has applied entry 1 at 1,000 ms, and others have applied entry 2 at 2,000. At 3,000, n1 answers from its
+ * own state.
  */
 function respond(ageMs: number, behindMs: (fromMs: number, toMs: number) => number): void {
   const invariant = new BoundedStaleness(behindMs);

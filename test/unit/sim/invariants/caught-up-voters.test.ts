@@ -12,7 +12,8 @@ const LEARNING: Membership = { voters: VOTERS, outgoing: [], learners: [N4] };
 const VOTING: Membership = { voters: [...VOTERS, N4], outgoing: VOTERS, learners: [] };
 
 /**
- * n1 is the leader for three seconds with 3 committed entries. Then it makes n4 a voter, which has stored this log.
+ * n1 is the leader for three seconds with 3 committed entries. Then it makes n4 a voter, which has stored
+ * this log.
  */
 function promotedWith(log: string): () => void {
   const { shadows } = createClusterModel();

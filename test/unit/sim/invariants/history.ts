@@ -34,8 +34,8 @@ interface Turn {
 }
 
 /**
- * A short notation for observations. A log is written as `1@1 2@1=x 3@2`: index @ term = content. The content is "same"
- * if it does not matter.
+ * A short notation for observations. A log is written as `1@1 2@1=x 3@2`: index @ term = content. The content
+ * is "same" if it does not matter.
  */
 export class History {
   readonly observations: Observation[] = [];

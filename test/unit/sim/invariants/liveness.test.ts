@@ -5,8 +5,8 @@ import { History, VOTERS } from './history.ts';
 import { allStart } from './invariant-case.ts';
 
 /**
- * With an election timeout of 100 ms, there must be a leader within 400 ms, and progress and equal states within
- * 800 ms.
+ * With an election timeout of 100 ms, there must be a leader within 400 ms, and progress and equal states
+ * within 800 ms.
  */
 const OPTIONS = livenessOptions(100);
 

@@ -93,7 +93,8 @@ test('the search gets the end of a lease from the log, as a call whose times are
   const z = wrote(3, put('z', '1'), 4);
   const { history, leaseEnds, positions } = settled([...WRITES, z, read(4, 5, null, null)], late);
   expect(history).toHaveLength(4);
-  // No later operation with its own place in the log has returned, so it is not certain that this one took effect.
+  // No later operation with its own place in the log has returned, so it is not certain that this one took
+  // effect.
   expect(leaseEnds).toMatchObject([{ operation: { id: LEASE }, callMs: 1, returnMs: Infinity }]);
   expect(leaseEnds.map(({ callId }) => positions.get(callId))).toEqual([linearizationRankOfWrite(5)]);
 

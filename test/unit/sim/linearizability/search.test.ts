@@ -73,7 +73,8 @@ describe('the search for a linearization', () => {
   it('distinguishes equal states that were reached with different pending calls', () => {
     const lost = (value: string): RegisterCall => ({ ...write(0, Infinity, value), response: null });
     const rejected = call(1, 2, { type: 'compareAndSet', expected: '0', value: '9' }, false);
-    // Either of the unanswered writes explains the rejection, and only the other one is then left for the read.
+    // Either of the unanswered writes explains the rejection, and only the other one is then left for the
+    // read.
     const calls = [lost('1'), lost('2'), rejected, write(3, 4, '3'), read(5, 6, '1')];
     for (const options of [{}, { hashed: (): VisitedCache => refutesAll }]) {
       expect(searchLinearization(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');

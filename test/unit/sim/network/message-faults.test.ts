@@ -8,7 +8,8 @@ const NONE: MessageFaults = HEALTHY_LINKS.messages;
 const GREETING = ['ping', 'ping'];
 
 /**
- * Sends Raft messages of the terms 1 to 3 over a link after its hello, a second apart, and returns what arrives.
+ * Sends Raft messages of the terms 1 to 3 over a link after its hello, a second apart, and returns what
+ * arrives.
  */
 async function sendThree(faults: Partial<MessageFaults>) {
   const fixture = new NetworkFixture('peer');

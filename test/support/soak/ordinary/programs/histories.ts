@@ -1,6 +1,6 @@
 /**
- * Runs the workload of the fault matrix, and checks that it is linearizable. Each history has new clients and keys, so
- * the cost of a check does not grow with the run.
+ * Runs the workload of the fault matrix, and checks that it is linearizable. Each history has new clients and
+ * keys, so the cost of a check does not grow with the run.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 

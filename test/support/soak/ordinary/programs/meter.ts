@@ -1,4 +1,7 @@
-/** Increments counters in bursts, which fills the history at little cost. Each result shows a lost or repeated write. */
+/**
+ * Increments counters in bursts, which fills the history at little cost. Each result shows a lost or repeated
+ * write.
+ */
 import { QuorateError } from 'quorate';
 
 import { RETAINED_REVISIONS } from '../resources.ts';
@@ -6,7 +9,10 @@ import { check, done, failed, Program } from './program.ts';
 
 const COUNTERS = 5_000;
 const USUAL_BURST = 150;
-/** A run of 20 minutes or more fills the history in its first quarter. A shorter one would need too high a rate. */
+/**
+ * A run of 20 minutes or more fills the history in its first quarter. A shorter one would need too high a
+ * rate.
+ */
 const MIN_FILL_MS = 300_000;
 
 const program = new Program();

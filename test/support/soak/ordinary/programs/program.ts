@@ -1,4 +1,6 @@
-/** What the programs of the long run share: their settings, their loops, and their messages to the harness. */
+/**
+ * What the programs of the long run share: their settings, their loops, and their messages to the harness.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Db, QuorateError } from 'quorate';
 
@@ -50,7 +52,10 @@ export class Program {
     }, HEAP_EVERY_MS).unref();
   }
 
-  /** Returns a client with the default timeouts. Only its first call may take longer, because all programs start at once. */
+  /**
+   * Returns a client with the default timeouts. Only its first call may take longer, because all programs
+   * start at once.
+   */
   async connect(): Promise<Db> {
     const { nodes, login, name } = this.settings;
     const url = `quorates://${nodes.map(({ client }) => client).join()}`;

@@ -1,6 +1,7 @@
 /**
- * A worker that is also a candidate. The leader pushes jobs with random amounts, and adds them to `owed`. A worker
- * subtracts the amount in the transaction that ends the job. So `owed` ends at 0 if each job took effect once.
+ * A worker that is also a candidate. The leader pushes jobs with random amounts, and adds them to `owed`. A
+ * worker subtracts the amount in the transaction that ends the job. So `owed` ends at 0 if each job took
+ * effect once.
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

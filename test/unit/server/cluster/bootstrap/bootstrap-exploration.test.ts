@@ -6,8 +6,8 @@ import { World } from './bootstrap-world.ts';
 import type { Step } from './bootstrap-world-parts.ts';
 
 /**
- * A membership record is created for certain directories. Two records with different ids for the same directories
- * would be two clusters with one set of votes.
+ * A membership record is created for certain directories. Two records with different ids for the same
+ * directories would be two clusters with one set of votes.
  */
 function oneIdForTheSameDirectories(world: World): void {
   const ids = new Map<string, string>();
@@ -52,7 +52,10 @@ interface Node {
   readonly inits: number;
 }
 
-/** Explores every order of all events of two voters, up to a number of faults, connections and attempts of init. */
+/**
+ * Explores every order of all events of two voters, up to a number of faults, connections and attempts of
+ * init.
+ */
 function exploreAll(
   maxFaults: number,
   maxDials: number,

@@ -1,7 +1,8 @@
 /**
- * Simulates machines, disks and connections around the real `bootstrapStep` and the real `checkHello`. Every possible
- * fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on one side only, and
- * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peers/peer-link.ts.
+ * Simulates machines, disks and connections around the real `bootstrapStep` and the real `checkHello`. Every
+ * possible fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on
+ * one side only, and delayed messages. Hello, ping and replacement are handled in the same order as in
+ * transport/peers/peer-link.ts.
  */
 
 import type {
@@ -69,7 +70,8 @@ export class World {
       if (end.inbox.length > 0) steps.push({ type: 'deliver', end: index });
       if (end.other === null) steps.push({ type: 'notice', end: index });
     });
-    // `init` comes last, so that `settle` first delivers what is on its way. Where it would do nothing, it is left out.
+    // `init` comes last, so that `settle` first delivers what is on its way. Where it would do nothing, it is
+    // left out.
     for (const { name, process } of this.places.values()) {
       const state = process?.state;
       const isIdle = state?.phase === 'fresh' && state.awaited.length === 0 && state.knownMember === null;
@@ -134,10 +136,10 @@ export class World {
   }
 
   /**
-   * Whether a dead member's last messages have not been read yet. Operators do not wipe a disk and start on it again
-   * within the time that a message spends in a socket. If they did, and also wiped the initial member, a late genesis could
-   * block its receiver. The initial member's own last messages may be late, because its next link ends the one with these
-   * messages.
+   * Whether a dead member's last messages have not been read yet. Operators do not wipe a disk and start on
+   * it again within the time that a message spends in a socket. If they did, and also wiped the initial
+   * member, a late genesis could block its receiver. The initial member's own last messages may be late,
+   * because its next link ends the one with these messages.
    */
   #lastWordsOf({ name, id }: Place): boolean {
     if (id === this.#voters[0]) return false;

@@ -17,8 +17,8 @@ const CONDITIONS: Readonly<Record<string, MemberCondition>> = {
 };
 
 /**
- * Members are written `voters | learners`. The first letter of a name is its zone, and the first voter leads. Returns
- * the next members, or null.
+ * Members are written `voters | learners`. The first letter of a name is its zone, and the first voter leads.
+ * Returns the next members, or null.
  */
 function next(counts: string, members: string): string | null {
   const [voters = [], learners = []] = members.split('|').map((list) =>

@@ -29,8 +29,8 @@ const GREEDY = 1;
 const MODEST = 2;
 
 /**
- * A node that serves a fixed number of requests per millisecond, in order, even if the client no longer waits, and
- * clients with a timeout.
+ * A node that serves a fixed number of requests per millisecond, in order, even if the client no longer
+ * waits, and clients with a timeout.
  */
 class BusyNode {
   readonly table = new RequestTable();
@@ -74,8 +74,8 @@ class BusyNode {
   }
 
   /**
-   * Offers this number of requests per millisecond for a time. Returns the percentage of the node's capacity that was
-   * served in time.
+   * Offers this number of requests per millisecond for a time. Returns the percentage of the node's capacity
+   * that was served in time.
    */
   run(offeredPerMs: number, ms: number): number {
     const before = this.inTime;

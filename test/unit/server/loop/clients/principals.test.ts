@@ -43,7 +43,10 @@ test('without a list of trusted proxies, X-Forwarded-For is ignored', () => {
   expect(principalOf('10.0.0.1', '203.0.113.7', [])).toBe('address:10.0.0.1');
 });
 
-/** Returns the principal of a request that comes with the certificate of a proxy, or the status of its rejection. */
+/**
+ * Returns the principal of a request that comes with the certificate of a proxy, or the status of its
+ * rejection.
+ */
 function principalBehindProxy(headers: Record<string, string>, proxies = PROXIES): string | number {
   const certificate = {
     kind: 'valid',

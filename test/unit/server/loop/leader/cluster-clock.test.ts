@@ -42,8 +42,8 @@ test('after a restart, the highest timestamp of the stored log counts until its 
 });
 
 test('a leader that was isolated and restarted does not end leases of its successor early', () => {
-  // While disconnected, this node had stamped entry 3 with 5,000. Another leader continued from 4,400, reached
-  // 4,450 at that entry, and failed.
+  // While disconnected, this node had stamped entry 3 with 5,000. Another leader continued from 4,400,
+  // reached 4,450 at that entry, and failed.
   const clock = new ClusterClock(5_000, 3);
   clock.appended(3, 4_450);
   clock.leadershipBegan(70, 0);

@@ -78,7 +78,10 @@ class Node {
     this.settle();
   }
 
-  /** Pauses the process, and reports that as the event driver does. Its timer then runs before its sockets are read. */
+  /**
+   * Pauses the process, and reports that as the event driver does. Its timer then runs before its sockets are
+   * read.
+   */
   pause(forMs: number): void {
     this.now += forMs;
     this.fixture.loop.step({ type: 'paused', forMs: this.now - this.wakeAt }, this.now);
@@ -315,7 +318,9 @@ describe('a key with a time to live on a leader', () => {
 describe('twenty thousand leases with one key each that end at the same moment', () => {
   const COUNT = 20_000;
   const TTL_MS = 1_000;
-  /** The duration of a sync on a busy disk, and of a turn on a busy machine without the applied operations. */
+  /**
+   * The duration of a sync on a busy disk, and of a turn on a busy machine without the applied operations.
+   */
   const SYNC_MS = 40;
   const TURN_MS = 1;
   /** The additional duration for each applied operation. */
@@ -342,7 +347,10 @@ describe('twenty thousand leases with one key each that end at the same moment',
     return node;
   }
 
-  /** Runs until the leases are gone. Returns the delay, and the longest wait of a client with sequential writes. */
+  /**
+   * Runs until the leases are gone. Returns the delay, and the longest wait of a client with sequential
+   * writes.
+   */
   function end(node: Node): { readonly lateMs: number; readonly waitedMs: number } {
     const { loop, machine, writes, toClient } = node.fixture;
     const endsAt = node.now + EXPIRY_CHECK_INTERVAL_MS;

@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import type { ClusterTimeReading } from '../../../../../src/raft/contract/types.ts';
 import { heartbeat, LoopFixture, N1, N2 } from '../loop-fixture.ts';
 
-/** Returns a follower whose log ends with the no-op of term 2, whose leader has sent the cluster time `ms`. */
+/**
+ * Returns a follower whose log ends with the no-op of term 2, whose leader has sent the cluster time `ms`.
+ */
 function follower(ms: number): LoopFixture {
   const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   const entries = [{ kind: 'noop', index: 1, term: 2, termId: 0 } as const];

@@ -40,7 +40,10 @@ describe.each([
 ])('on %s, a lease of 10 s that is not renewed', (_, voters) => {
   const START_MS = 600;
 
-  /** Returns when the lease expires. Writes complete when `isSyncDue` is true, and a busy client writes all the time. */
+  /**
+   * Returns when the lease expires. Writes complete when `isSyncDue` is true, and a busy client writes all
+   * the time.
+   */
   function expiresAfterMs(isSyncDue: (elapsedMs: number) => boolean, load: 'busy' | 'idle'): number {
     const fixture = new LoopFixture(voters, { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
     const acknowledge = (now: number): void => {

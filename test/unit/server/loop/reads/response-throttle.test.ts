@@ -9,7 +9,9 @@ import { originOf } from '../sender.ts';
 const MIB = 1024 * 1024;
 const QUERY = { type: 'get', keys: [] } as const;
 
-/** Every response has the size of one MiB. A turn has room for eight of them, and for one of each principal. */
+/**
+ * Every response has the size of one MiB. A turn has room for eight of them, and for one of each principal.
+ */
 class RoomFixture {
   readonly scheduler = newScheduler({ budgets: { reads: { maxUs: 8 * 4_096, maxPrincipalUs: 4_096 } } });
   readonly room = new ResponseThrottle(this.scheduler.reads, NEVER_FULL, (request) =>

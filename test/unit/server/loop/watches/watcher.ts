@@ -103,8 +103,8 @@ export class WatchFixture {
   }
 
   /**
-   * Returns and removes the events of a watch since the last call: `5: put a=1, delete b`, with `…` if more of the
-   * revision follows.
+   * Returns and removes the events of a watch since the last call: `5: put a=1, delete b`, with `…` if more
+   * of the revision follows.
    */
   takeMessages(id: number, connection = 1): string[] {
     const own = this.sent.filter((each) => each.connection === connection && each.id === id);

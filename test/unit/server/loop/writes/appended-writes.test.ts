@@ -64,8 +64,8 @@ describe('pending writes whose log position is known', () => {
   });
 
   it('are reported lost only when an entry of another term is applied at their index (Raft §5.4.2, Figure 8)', () => {
-    // n1 leads term 1 and has write 1 at index 5. n2 leads term 2, reports that write 2 is at index 5, and fails.
-    // Then n1 leads term 3 and commits its own entry 5.
+    // n1 leads term 1 and has write 1 at index 5. n2 leads term 2, reports that write 2 is at index 5, and
+    // fails. Then n1 leads term 3 and commits its own entry 5.
     const { appended, told } = appendedWrites();
     appended.add(write(1), 1, 5, 0, null);
     appended.add(write(2), 2, 5, 0, null);

@@ -9,7 +9,10 @@ const OTHER_LEASE = 2n;
 const HOLDER = 1;
 const OTHER_HOLDER = 2;
 
-/** A leader with a fast disk and one fast follower. It has granted `LEASE`, and a long lease to another client. */
+/**
+ * A leader with a fast disk and one fast follower. It has granted `LEASE`, and a long lease to another
+ * client.
+ */
 class Leader {
   readonly fixture = new LoopFixture(['n1', 'n2', 'n3'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   now = 600;

@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
 import { type SnapshotNode, SnapshotNodes } from './snapshot-nodes.ts';
 
-/** Makes each write take 50 ms, which is longer than any pause, and returns the list of their sizes in chunks. */
+/**
+ * Makes each write take 50 ms, which is longer than any pause, and returns the list of their sizes in chunks.
+ */
 function slowDown(
   { clock }: SnapshotNodes,
   { disk: { fileEngine }, store }: SnapshotNode,

@@ -23,7 +23,8 @@ test('a node that lagged far behind continues from the snapshot, and its clients
 });
 
 test('a node has released its old state when it builds the fetched one', async () => {
-  // A closure that waits for V8's optimizing compiler keeps its variables alive, which takes long on a busy machine.
+  // A closure that waits for V8's optimizing compiler keeps its variables alive, which takes long on a busy
+  // machine.
   setFlagsFromString('--no-turbofan');
   setFlagsFromString('--no-maglev');
   setFlagsFromString('--expose-gc');

@@ -1,4 +1,7 @@
-/** Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test controls. */
+/**
+ * Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test
+ * controls.
+ */
 import { expect } from 'vitest';
 
 import { ALL_IN_MEMORY, type MemoryOptions, type StateMachine } from '../../../../../src/kv/index.ts';
@@ -123,7 +126,8 @@ export class SnapshotNode {
       state: { stateLimits: undefined, newMemory: () => memoryIn(this.memories) },
       warn: (message) => void this.warnings.push(message),
     });
-    // As `RuntimeLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.
+    // As `RuntimeLifecycle` does, this halts the snapshots for an installation, and opens them again if it
+    // fails.
     const install = async (manifest: SnapshotManifest): Promise<void> => {
       this.snapshots.halt();
       const restored = await installer.install(manifest);

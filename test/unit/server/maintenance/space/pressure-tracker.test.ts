@@ -254,8 +254,8 @@ describe('low disk space', () => {
 });
 
 /**
- * Continues as a leader that is short of space, while n2 acknowledges all entries. Returns how often leadership was
- * offered so far.
+ * Continues as a leader that is short of space, while n2 acknowledges all entries. Returns how often
+ * leadership was offered so far.
  */
 function offersWhileShort(fixture: LoopFixture, fromMs: number, untilMs: number): number {
   for (let now = fromMs; now <= untilMs; now += HEARTBEAT_MS) {

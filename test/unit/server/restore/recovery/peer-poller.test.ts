@@ -1,4 +1,7 @@
-/** What a node concludes from the peer statuses of its peers. Names are single letters, and so are the ids of clusters. */
+/**
+ * What a node concludes from the peer statuses of its peers. Names are single letters, and so are the ids of
+ * clusters.
+ */
 import { expect, test } from 'vitest';
 
 import { PeerPoller } from '../../../../../src/server/cluster/members/peer-poller.ts';

@@ -1,4 +1,7 @@
-/** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
+/**
+ * The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real
+ * nodes.
+ */
 import { expect, test } from 'vitest';
 
 import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';

@@ -8,7 +8,10 @@ import {
 
 const HOUR_MS = 3_600_000;
 
-/** Returns the interval in hours after backups at these hours. A pair is a backup of a job that names its interval. */
+/**
+ * Returns the interval in hours after backups at these hours. A pair is a backup of a job that names its
+ * interval.
+ */
 function intervalAfter(backups: readonly (number | readonly [number, number])[]): number | null {
   let last: EventLogRecord | undefined;
   for (const backup of backups) {

@@ -68,7 +68,9 @@ class Node {
     };
   }
 
-  /** Runs turns at the time `now`, in which the node knows this leader, until it has no more requests to make. */
+  /**
+   * Runs turns at the time `now`, in which the node knows this leader, until it has no more requests to make.
+   */
   async sees(
     now: number,
     leader: string | null,
