@@ -123,7 +123,7 @@ async function build(whole) {
 async function checkSources() {
   return [
     await step('types and lint', ['run', 'lint']),
-    await step('format', ['exec', '--no', '--', 'biome', 'format', '.']),
+    await step('format', ['exec', '--no', '--', 'biome', 'check', '.']),
   ];
 }
 

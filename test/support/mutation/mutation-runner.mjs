@@ -19,8 +19,8 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
  * `by` is "simulator" or a test file, and `what` the violated invariant or the title of the failed test.
  *   `seed` found the mutant, as the last of `tries` seeds.
  * @typedef {{
- *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number, readonly
- *   tries: number,
+ *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number,
+ *   readonly tries: number,
  * }} Found
  * `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector.
  * @typedef {Found | { readonly type: 'missed' | 'skipped', readonly why: string }} Result

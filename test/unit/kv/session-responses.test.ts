@@ -74,16 +74,20 @@ describe('the responses that a session keeps for retries', () => {
   });
 
   test('leave no trace in the digest after the session is closed', () => {
-    const with_ = new Sessions();
+    const withSession = new Sessions();
     const without = new Store();
-    with_.write(1, put('a', '1', { returnPrevious: true }));
-    with_.write(2, put('a', '2', { returnPrevious: true }), { acknowledgedThrough: 1 });
-    with_.resolve(7);
+    withSession.write(1, put('a', '1', { returnPrevious: true }));
+    withSession.write(2, put('a', '2', { returnPrevious: true }), { acknowledgedThrough: 1 });
+    withSession.resolve(7);
     without.run(put('a', '1'), put('a', '2'));
-    expect(with_.store.machine.digest()).not.toBe(without.machine.digest());
-    expect(with_.withoutSession({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: true });
-    expect(with_.withoutSession({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: false });
-    expect(with_.store.machine.digest()).toBe(without.machine.digest());
+    expect(withSession.store.machine.digest()).not.toBe(without.machine.digest());
+    expect(withSession.withoutSession({ type: 'sessionClose', id: withSession.id })).toMatchObject({
+      closed: true,
+    });
+    expect(withSession.withoutSession({ type: 'sessionClose', id: withSession.id })).toMatchObject({
+      closed: false,
+    });
+    expect(withSession.store.machine.digest()).toBe(without.machine.digest());
   });
 
   test('are part of the digest, with their content, sequence numbers and acknowledgements', () => {
