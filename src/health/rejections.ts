@@ -41,7 +41,8 @@ function checkCertificate(
     const what = `the certificate of ${id} has expired: clients and nodes reject it. ${renewalHint([id])}`;
     return { cause: 'certificate-expired', nodes: [id], what, command: null };
   }
-  // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
+  // Do not report a node that another node is connected to. Its certificate is valid, and the rejection may
+  // come from a peer that trusts a different CA.
   if (reason === null || others.some((other) => isConnectedTo(other, id))) return null;
   const by =
     rejections.length === 0 ? 'by this client' : `by ${rejections.map((each) => each.by).join(', ')}`;

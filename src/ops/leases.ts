@@ -55,7 +55,7 @@ export const leaseRevoke = defineOp({
 /**
  * Removes each lease in `ids` whose deadline has passed. The keys of each lease are deleted in a separate
  * revision. `term` is the term of the leader that proposed the operation. The operation does nothing if its
- * log entry has a different term, so a deposed leader cannot expire leases.
+ * log entry has a different term, so an expiry that was decided in one term cannot be appended in another.
  */
 export const leaseExpire = defineOp({
   tag: 14,

@@ -489,7 +489,9 @@ export class DataDirectory {
     await this.#updateIdentityFile({ distrusted: null });
   }
 
-  /** Records for good that this directory has another history than its cluster. The data stays as it is. */
+  /**
+   * Records permanently that this directory's log has diverged from the cluster's. Leaves the data unchanged.
+   */
   async saveForkPoint(forked: ForkPoint): Promise<void> {
     await this.#updateIdentityFile({ forked });
   }

@@ -72,8 +72,8 @@ export async function exportLostKeys(
       if (!changes.some(isSelected)) continue;
       counts.exported += changes.length;
       if (group.revision === null) counts.ungrouped += changes.length;
-      // The deletion of a range can exceed the maximum length of a string, so each change is a piece of its
-      // own.
+      // Yield each change separately, because the JSON for a large range deletion can exceed the maximum
+      // string length.
       let separator = `{"revision":${group.revision},"changes":[`;
       for (const change of changes) {
         interrupt?.throwIfAborted();

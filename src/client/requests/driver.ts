@@ -130,9 +130,9 @@ export class EngineDriver {
 
   /**
    * Starts the timeout of a call that makes several requests. The returned function gives the remaining
-   * milliseconds. The default timeout leaves out the time for which each step has waited behind earlier
-   * requests, and the rest of the turn in which a step began: a loop that makes very many calls takes
-   * seconds, in which none can complete.
+   * milliseconds. The default timeout excludes the time that a request waits behind earlier ones. It also
+   * excludes the rest of the event-loop turn in which the request was made, because a synchronous loop of
+   * many calls can block all responses for seconds.
    */
   countDown(limits: TimeoutAndSignal): () => number {
     let leftMs = limits.timeoutMs;

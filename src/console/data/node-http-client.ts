@@ -109,7 +109,10 @@ export async function findConnectionProblem(): Promise<string | null> {
   return 'HTTP requests reach the node, but WebSockets do not; a proxy must forward the Upgrade and Connection headers';
 }
 
-/** A node completes the handshake of a page's probe in every phase, and then closes the connection. */
+/**
+ * Returns whether a WebSocket handshake succeeds. A node accepts this probe even while it is not serving, and
+ * then closes the connection.
+ */
 function opensWebSocket(url: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = new WebSocket(url, CLIENT_SUBPROTOCOL);

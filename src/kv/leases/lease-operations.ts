@@ -116,8 +116,8 @@ function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRe
 }
 
 /**
- * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the
- * expiry.
+ * Removes the expired leases among `ids`, with their keys. Skips a lease whose deadline was moved by a
+ * renewal that precedes this operation in the log.
  */
 function* expireLeases(
   state: LeaseTableState,

@@ -139,9 +139,9 @@ function mayReadRange({ tables }: KvState, operation: Operation): boolean {
 }
 
 /**
- * Whether the operation can be rolled back if its response is too large. Only changes of records can. Other
- * operations need no rollback: their responses either fit into the space that a session reserves for them
- * (test/property/kv/costs), or are never stored.
+ * Whether the operation can be rolled back if its response is too large. That holds for operations on keys,
+ * and for failures. Other operations need no rollback: their responses either fit into the space that a
+ * session reserves for them (test/property/kv/costs), or are never stored.
  */
 function canBeUndone({ type }: OperationResponse): boolean {
   return type === 'failure' || OPS[type].permission === 'keys';

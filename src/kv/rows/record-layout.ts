@@ -28,7 +28,7 @@ export const VALUE_START_OFFSET = 48;
 export const VALUE_LENGTH_OFFSET = 52;
 export const LAST_EVENT_OFFSET = 56;
 
-/** Writes all fields of a record but the place of its value. */
+/** Writes a record's revisions, version, lease or deadline, and hash. Leaves its other fields unchanged. */
 export function writeRecord(fields: DataView, at: number, record: KvRecord, hash: Hash128): void {
   fields.setFloat64(at + CREATE_REVISION_OFFSET, record.createRevision, true);
   fields.setFloat64(at + MOD_REVISION_OFFSET, record.modRevision, true);

@@ -2,7 +2,7 @@
  * The event loop of a node, as a deterministic function of its inputs.
  *
  *   loop.step(event, now)    accepts one event
- *   loop.turn(now)           drains the Raft core, then writes, sends, applies and responds; returns when to run again
+ *   loop.turn(now)           drains the Raft core, then sends, persists, applies, responds; returns when to run again
  *
  * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and
  * syncs are batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk
@@ -399,7 +399,7 @@ export class NodeLoop {
   }
 
   /**
-   * Runs one event-loop turn: persists, sends, applies and responds to whatever is ready. Returns the time by
+   * Runs one event-loop turn: sends, persists, applies and responds to whatever is ready. Returns the time by
    * which it must be called again.
    */
   turn(now: Millis): Millis {

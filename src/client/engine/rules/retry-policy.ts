@@ -1,6 +1,6 @@
 /**
- * Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of
- * retries.
+ * Which errors are transient, the backoff for retries and reconnects, and the budget that limits the number
+ * of retries.
  */
 
 import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';

@@ -15,9 +15,9 @@ import { peekClusterTime } from '../../../wire/log/envelope.ts';
  *   it appends an entry at now = 90                 5,133
  *
  * Cluster time must never run faster than real time, or a lease would expire early. So the timestamps of
- * truncated entries are ignored: a deposed leader may have written them after its successor had continued
- * from an earlier timestamp. Time in which the leader could not commit is not counted either
- * (outage-tracker.ts).
+ * truncated entries are ignored (`highestTimestamp` describes the exception for the log loaded at startup): a
+ * deposed leader may have written them after its successor had continued from an earlier timestamp. Time in
+ * which the leader could not commit is not counted either (outage-tracker.ts).
  */
 export class ClusterClock {
   /**

@@ -11,8 +11,9 @@
  *         └► propose an entry ─► it is in the log ─► it is applied: check again immediately
  *
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An
- * expiry takes effect only in the term in which it was proposed, so the leader forgets its pending expiries
- * when it steps down.
+ * expiry takes effect only if its entry has the term in which it was proposed. One that is already in the log
+ * still takes effect if the next leader commits it. A leader that steps down forgets its pending expiries,
+ * and the next leader finds the remaining due leases itself.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
@@ -56,7 +57,9 @@ interface ExpirerParts {
   readonly clock: ClusterClock;
   readonly timers: TimerQueue;
   readonly propose: ProposeOperation;
-  /** Returns true if the cluster has other members, so that the leader runs for each heartbeat. */
+  /**
+   * Returns true if the cluster has other members, in which case heartbeats wake the leader's loop regularly.
+   */
   readonly hasPeers: () => boolean;
 }
 

@@ -33,7 +33,10 @@ import { type LogFileLimits, LogWriter } from './log-writer.ts';
  * lag.
  */
 const POLL_MS = 250;
-/** A page without entries is stored only this often. It proves that nothing was written until then. */
+/**
+ * The minimum time after the last stored page before an empty page is stored. An empty page records that the
+ * log had no new entries when it was requested.
+ */
 const IDLE_PAGE_MS = 1_000;
 /** How long a node may be unresponsive at first. It doubles after each round of all nodes that fails. */
 const FIRST_TIMEOUT_MS = 1_000;

@@ -92,7 +92,8 @@ export async function restoreIntoDirectories(
  * Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible.
  */
 function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
-  // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
+  // A backup time before 2026, or a current time too large to convert to a revision, indicates a wrong clock.
+  // The resulting age would expire every key that has a TTL.
   if (
     stateAtMs === undefined ||
     revisionFromTimestamp(stateAtMs) < 0 ||

@@ -115,7 +115,8 @@ export class ChaosOperator {
     const some = [draws.pick(nodes), ...this.#world.nodes.filter(() => draws.chance(25))];
     const { missing = [], missingInitialMembers = [] } = last?.assessment ?? {};
     const unseen = this.#world.members().flatMap((node) => (nodes.includes(node) ? [] : node.id));
-    // Many commands are as the documentation says, so that both sides of a cut often finish in time.
+    // Often run the command without mistakes or interruption, so that a recovery completes on both sides of a
+    // partition.
     if (draws.chance(last === null ? 50 : 25)) {
       return { host, endpoints: nodes, acceptsLoss: true, without: unseen, killAfterSteps: Infinity };
     }
