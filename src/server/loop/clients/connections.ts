@@ -337,6 +337,13 @@ export class ClientConnections {
         return this.#closeWithError(connection, 'FRAME_INVALID', 'the first message must be hello');
       }
       this.#tap?.requested(connection, message);
+      if (isRequest(message) && this.#isInFlight(connection, message.id)) {
+        return this.#closeWithError(
+          connection,
+          'FRAME_INVALID',
+          `request ${message.id} is already in flight`,
+        );
+      }
       switch (message.type) {
         case 'hello': {
           const response = respondToHello(message, this.members, this.#identity, this.#limits);
@@ -354,9 +361,6 @@ export class ClientConnections {
           this.#handleRead(client, message, leaderless, now);
           break;
         case 'invalid':
-          if (this.#isInFlight(connection, message.id)) {
-            return this.#closeForDuplicateId(connection, message.id);
-          }
           this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
           break;
         case 'cancel': {
@@ -365,9 +369,6 @@ export class ClientConnections {
           break;
         }
         case 'watch':
-          if (this.#isInFlight(connection, message.id)) {
-            return this.#closeForDuplicateId(connection, message.id);
-          }
           this.watches.open(client, message, leaderless, now);
           if (this.watches.has(connection, message.id)) this.#audit?.recordWatch(client, message.range);
           break;
@@ -406,7 +407,6 @@ export class ClientConnections {
 
   #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (this.#isInFlight(connection, message.id)) return this.#closeForDuplicateId(connection, message.id);
     const overload = this.#admission.checkWrite(sender, message.operation);
     if (overload !== null) {
       return this.#sendFailure(connection, message.id, 'OVERLOADED', overload, 'not-applied');
@@ -438,7 +438,6 @@ export class ClientConnections {
 
   #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (this.#isInFlight(connection, message.id)) return this.#closeForDuplicateId(connection, message.id);
     const request = toReadRequest(sender, message, now);
     const overload = this.#admission.checkRead(sender, request.bytes);
     if (overload !== null) {
@@ -484,10 +483,6 @@ export class ClientConnections {
   /** Whether an open request or watch of the connection has this id. */
   #isInFlight(connection: ConnectionId, id: number): boolean {
     return this.#requests.has(connection, id) || this.watches.has(connection, id);
-  }
-
-  #closeForDuplicateId(connection: ConnectionId, id: number): void {
-    this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already in flight`);
   }
 
   /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
@@ -633,4 +628,12 @@ function allowedDelayMs(
   const isBackToBack =
     now - client.renewedAt < BACK_TO_BACK_MS && peekOperationType(operation) === 'leaseRenew';
   return isBackToBack ? 0 : maxRenewalDelayMs(timeoutMs);
+}
+
+/** Whether the message needs an id of its own. The other messages with an id refer to an earlier request. */
+function isRequest(
+  message: ReceivedMessage,
+): message is Extract<ReceivedMessage, { type: 'write' | 'read' | 'watch' | 'invalid' }> {
+  const { type } = message;
+  return type === 'write' || type === 'read' || type === 'watch' || type === 'invalid';
 }

@@ -166,6 +166,23 @@ describe('a leader that returns a wrong log position for a write', () => {
   });
 });
 
+describe('a request whose id is already in flight', () => {
+  it.for([
+    ['write', increment(1)],
+    ['read', get(1)],
+  ] as const)('closes the connection, and no later request of its frame is executed: %s', ([, duplicate]) => {
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    const messages = [increment(1), duplicate, increment(2)];
+
+    fixture.loop.step({ type: 'clientMessages', connection: 1, messages }, 20);
+    fixture.settle(20);
+
+    expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 0, code: 'FRAME_INVALID' }]);
+    expect(fixture.sent('forward').flatMap(({ requests }) => requests)).toHaveLength(1);
+  });
+});
+
 describe('a follower that lags far behind', () => {
   it('removes reads that have timed out, however long it takes to catch up', () => {
     const fixture = new LoopFixture(['n1', 'n2', 'n3']);
