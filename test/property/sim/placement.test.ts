@@ -104,7 +104,11 @@ test('a replica with a wrong state repairs itself', async () => {
     begin(
       index,
       clusterTimeMs,
-      requests.filter(({ operation }) => operation.type !== 'put'),
+      requests.map((request) =>
+        request.operation.type === 'put'
+          ? { ...request, operation: { ...request.operation, value: Buffer.from('wrong') } }
+          : request,
+      ),
       term,
     );
   for (const key of ['one', 'two', 'three']) {
