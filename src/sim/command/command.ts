@@ -13,6 +13,7 @@ import { wantsJson } from '../../cli/run-program.ts';
 import { EXIT, exitCodeOf } from '../../cli/terminal/exit-codes.ts';
 import { formatError, hasColor, toQuorateError } from '../../cli/terminal/format-error.ts';
 import type { Io } from '../../cli/terminal/io.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { SimFlags } from './flags.ts';
 import { simulate } from './simulate.ts';
 
@@ -24,6 +25,7 @@ export async function runSimCommand(argv: readonly string[], io: Io): Promise<nu
   const command = createSimCommand();
   configureCommander(command, io);
   try {
+    rejectOptionsTakenByNpm(command, io.env);
     command.parse(argv, { from: 'user' });
     applyEnvVariables(command, io.env);
     return await simulate(command.opts<SimFlags>(), io);
@@ -36,6 +38,19 @@ export async function runSimCommand(argv: readonly string[], io: Io): Promise<nu
     io.stderr.write(formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env)));
     return exitCodeOf(error);
   }
+}
+
+/**
+ * Without `--`, npm keeps the options for itself and exports them as variables. The simulator would then run
+ * ten random seeds instead of the requested one, and report that they passed.
+ */
+function rejectOptionsTakenByNpm(command: Command, env: Io['env']): void {
+  const taken = command.options.find((option) => `npm_config_${option.name().replaceAll('-', '_')}` in env);
+  if (taken === undefined) return;
+  throw invalidArgumentError(
+    `npm did not pass --${taken.name()} to the simulator`,
+    'put -- before the options, as in npm run sim -- --seed 7',
+  );
 }
 
 /** The simulation flags have no environment variables, so the command line alone determines a run. */
@@ -140,4 +155,6 @@ Examples:
 If a seed violates an invariant, it is rerun with fewer faults to find those that cause the violation. The report
 lists these faults and the command that replays the seed, and the exit code is 1. With -o json, the output has one
 line for each seed that passes, one for each violation, and one for the summary.
+Each seed runs longer than --minutes, because the cluster must then recover, and some fault types have a run of
+their own. SIGINT and SIGTERM take effect after the current seed.
 Use npm run -s sim to keep the banner of npm out of the output.`;

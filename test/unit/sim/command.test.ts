@@ -35,6 +35,12 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
     expect({ code, out }).toEqual({ code: 2, out: '' });
   });
 
+  test('an option that npm has kept because -- was missing is rejected', async () => {
+    const io = fakeIo({ env: { npm_config_fail_fast: 'true' } });
+    expect(await runSimCommand(['--seed', '1', '--minutes', '0.1', '--only', 'none'], io)).toBe(2);
+    expect(io.captured.err()).toMatch(/--fail-fast.*put -- before the options/su);
+  });
+
   test('the error for an unknown fault lists all known faults', async () => {
     const { err } = await sim('--faults nothing');
     for (const kind of FAULT_KINDS) expect(err).toContain(kind.replaceAll(' ', '-'));
