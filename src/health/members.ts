@@ -242,7 +242,7 @@ function checkReplicationLag(
     {
       cause: 'replication-lag',
       nodes: [id],
-      what: `${id} ${how}; it will catch up automatically`,
+      what: `${id} ${how}; it will catch up automatically unless its disk is too slow`,
       command: withHostComment(id, 'iostat -x 1 5'),
     },
   ];
