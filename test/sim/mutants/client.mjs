@@ -269,14 +269,14 @@ export const CLIENT = [
   },
   {
     name: 'client-registration-abandons-overdue-lease',
-    effect: 'A registration is deleted on slow disks, because its new lease is never granted in time.',
+    effect:
+      'A registration gives up a lease that still exists, and needs two more writes while the cluster is slow.',
     file: 'src/client/coordination/registration.ts',
     find: 'lease.onOverdue = resolve;',
     replace: '',
-    detector: {
-      simulator: { kinds: ['impaired-nodes'] },
-      invariant: 'a renewed lease survives slow disks',
-      firstSeed: 22,
-    },
+    also: [
+      { file: 'src/client/coordination/registration.ts', find: 'lease.onOverdue = () => {};', replace: '' },
+    ],
+    detector: { test: 'test/unit/client/long-running-calls.test.ts' },
   },
 ];
