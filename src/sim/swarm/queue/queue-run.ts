@@ -210,7 +210,9 @@ export class QueueRun extends OperatorScenario {
       case 'handled':
         return;
       case 'failed':
-        throw new Error(`${name} failed`);
+        // The job stores the stack. A real one has paths and line numbers, so the history would depend on
+        // the build.
+        throw Object.assign(new Error(`${name} failed`), { stack: `at the handler of ${name}` });
       case 'failedForGood':
         return await job.fail(`${name} is invalid`, { retry: false });
       case 'givenBack':
