@@ -279,4 +279,16 @@ export const CLIENT = [
     ],
     detector: { test: 'test/unit/client/long-running-calls.test.ts' },
   },
+  {
+    name: 'client-registration-revokes-overdue-lease',
+    effect: 'A registration deletes its own key when slow disks delay a renewal.',
+    file: 'src/client/coordination/registration.ts',
+    find: "if (reported !== null) yield lossError(reported, ' may have been lost');",
+    replace: 'if (reported !== null) break;',
+    detector: {
+      simulator: { kinds: ['impaired-nodes'] },
+      invariant: 'a renewed lease survives slow disks',
+      firstSeed: 20,
+    },
+  },
 ];
