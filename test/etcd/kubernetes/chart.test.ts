@@ -173,11 +173,13 @@ test('the cluster scales to five nodes without a restart, and no call fails', as
   await expectNoFailedCall();
 });
 
-test('after helm rollback has left five voters on three pods, an upgrade is rejected, and the repair works', async () => {
+test('after helm rollback has left five voters on three pods, no step risks quorum, and the repair works', async () => {
   await runbook.shell('helm rollback quorate');
   await untilPods(3, isReady);
 
   await expect(runbook.follow('Upgrade or change settings')).rejects.toThrow('unhealthy');
+  expect(await runbook.paste('Replace a volume')).toContain('the other pods are not a majority');
+  await expectBoundClaims(5);
   await runbook.follow('Roll back a release');
 
   await untilWhole(5);

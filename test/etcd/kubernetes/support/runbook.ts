@@ -63,7 +63,7 @@ export class Runbook {
     let printed = '';
     try {
       for (const step of steps) {
-        if (step.command.includes(' port-forward ')) {
+        if (isPortForward(step)) {
           await this.#forward(terminal, step);
           continue;
         }
@@ -79,11 +79,13 @@ export class Runbook {
 
   /**
    * Pastes the steps as into an interactive shell, which continues after a failure. Returns both output
-   * streams.
+   * streams. A port-forward runs in a second terminal.
    */
   async paste(heading: string, selection: Selection = {}): Promise<string> {
-    const commands = (await readSteps(heading, selection)).map(({ command }) => command);
-    return await this.shell(['set +e +o pipefail', 'exec 2>&1', ...commands, 'true'].join('\n'));
+    const steps = await readSteps(heading, selection);
+    const commands = steps.filter((step) => !isPortForward(step)).map(({ command }) => command);
+    const script = ['set +e +o pipefail', 'exec 2>&1', ...commands, 'true'].join('\n');
+    return await this.run([...steps.filter(isPortForward), { command: script, output: '' }]);
   }
 
   #session(): { readonly cwd: string; readonly env: Record<string, string> } {
@@ -108,6 +110,10 @@ export class Runbook {
       terminal.log.filter((line) => line.includes(output) && line.includes('127.0.0.1')).length;
     await terminal.untilReady(() => countReady() === forwards.length);
   }
+}
+
+function isPortForward({ command }: Step): boolean {
+  return command.includes(' port-forward ');
 }
 
 async function readSteps(heading: string, { first = 1, last, replace }: Selection): Promise<readonly Step[]> {
