@@ -12,7 +12,7 @@ import { median } from '../../test/support/trials/figures.mjs';
  * @property {readonly number[]} earlyRatios the same for the first seconds of a load; may be empty
  */
 
-const WIDTH = 960;
+const WIDTH = 1_000;
 const MARGIN = 20;
 const HEAD_HEIGHT = 84;
 const ROW_HEIGHT = 24;

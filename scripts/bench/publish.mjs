@@ -38,7 +38,7 @@ export async function publish(run) {
  */
 function barOf(run, workload, name) {
   const quantity = COSTS[name] ?? 'rate';
-  const part = quantity === 'time' ? FIGURES[name].replace(/, s$/u, '') : quantity;
+  const part = quantity === 'time' ? FIGURES[name].replaceAll(/^write downtime |, m?s$/gu, '') : quantity;
   return {
     title: workload.compared.length === 1 ? workload.about : `${workload.about}: ${part}`,
     quantity,

@@ -13,7 +13,11 @@ interface Quote {
 const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
-  const [killedMs, etcdKilledMs] = benchmark('leader failover');
+  const tunedFailover = "leader failover, etcd with Quorate's timeouts";
+  const [killedMs, etcdKilledMs] = benchmark('leader failover', 'write downtime after SIGKILL');
+  const [frozenMs, etcdFrozenMs] = benchmark('leader failover', 'write downtime after SIGSTOP');
+  const [, tunedKilledMs] = benchmark(tunedFailover, 'write downtime after SIGKILL');
+  const [, tunedFrozenMs] = benchmark(tunedFailover, 'write downtime after SIGSTOP');
   const [isolatedFromS, isolatedToS] = find(
     'docs/operate/high-availability.md',
     /([\d.]+) to ([\d.]+) s if it is isolated/u,
@@ -25,15 +29,21 @@ function quotes(): readonly Quote[] {
   const [single, etcdSingle] = benchmark('sequential puts');
   const [many, etcdMany] = benchmark('64 concurrent puts');
   const [manyFromGo] = benchmark('64 concurrent puts, etcd Go client');
+  const [fleetCpu, etcdFleetCpu] = benchmark('2,000 quiet clients', 'all nodes');
+  const [changeMs, etcdChangeMs] = benchmark('2,000 quiet clients', 'change reaches all clients');
   const [memory, etcdMemory] = benchmark('idle cluster, 100,000 keys', 'RSS');
   const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
-    quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
+    quote`**${killedMs} ms** after the leader's process dies`,
+    quote`(etcd: ${etcdKilledMs} ms with its longer default timeouts, and ${tunedKilledMs} ms with Quorate's)`,
     quote`**${isolatedFromS} to ${isolatedToS} s** after the leader's site is isolated`,
-    quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms |`,
+    quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms (${tunedKilledMs} ms with Quorate's timeouts) |`,
+    quote`freezes | ${frozenMs} ms | ${etcdFrozenMs} ms (${tunedFrozenMs} ms with Quorate's timeouts) |`,
     quote`own client | ${many} writes/s | ${etcdMany} writes/s |`,
     quote`etcd's client | ${manyFromGo} writes/s | ${etcdMany} writes/s |`,
     quote`One writer | ${single} writes/s | ${etcdSingle} writes/s |`,
+    quote`all nodes | ${fleetCpu}% of a core | ${etcdFleetCpu}% of a core |`,
+    quote`see a change | ${changeMs} ms | ${etcdChangeMs} ms |`,
     quote`100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
     quote`100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
@@ -70,12 +80,12 @@ function find(page: string, pattern: RegExp): readonly string[] {
 }
 
 /** Returns the medians of Quorate and etcd in a row of the first table of docs/reference/benchmarks.md. */
-function benchmark(workload: string, unit = ''): readonly string[] {
+function benchmark(workload: string, metric = ''): readonly string[] {
   const rows = readText('docs/reference/benchmarks.md')
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
-  const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(unit));
+  const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(metric));
   const cellOf = (system: string): string => row?.[rows[0]?.indexOf(system) ?? -1] ?? '';
   const [, median] = /^(\S+) \([\d.]+x\)$/u.exec(cellOf('quorate')) ?? [];
   if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
