@@ -106,8 +106,9 @@ test('the pod of the leader is deleted, and no call fails', async () => {
 test('the guide does not replace two of three volumes at once', async () => {
   const listVolumes = ['get', 'pvc', '--output=jsonpath={..volumeName}'];
   const before = await kubectl(...listVolumes);
+  const replace = ['quorate-1', 'quorate-1,quorate-2'] as const;
 
-  const output = await runbook.paste('Replace a volume', { replace: ['quorate-1', 'quorate-1,quorate-2'] });
+  const output = await runbook.paste('Replace a volume', { last: 2, replace });
 
   expect(output).toContain('the other pods are not a majority');
   expect(await kubectl(...listVolumes)).toBe(before);
@@ -178,7 +179,7 @@ test('after helm rollback has left five voters on three pods, no step risks quor
   await untilPods(3, isReady);
 
   await expect(runbook.follow('Upgrade or change settings')).rejects.toThrow('unhealthy');
-  expect(await runbook.paste('Replace a volume')).toContain('the other pods are not a majority');
+  expect(await runbook.paste('Replace a volume', { last: 2 })).toContain('the other pods are not a majority');
   await expectBoundClaims(5);
   await runbook.follow('Roll back a release');
 
@@ -364,7 +365,7 @@ test('without quorum, a failed backup keeps the previous one, and the surviving 
   const backups = await runbook.shell('sha256sum backup-*.snapshot');
 
   expect(await runbook.paste('Back up')).toContain('command terminated with exit code');
-  expect(await runbook.paste('Replace a volume', { replace: ['quorate-1', 'quorate-2'] })).toContain(
+  expect(await runbook.paste('Replace a volume', { last: 2, replace: ['quorate-1', 'quorate-2'] })).toContain(
     'timed out',
   );
 
@@ -401,12 +402,19 @@ test('the only survivor recovers the cluster while the other pods cannot start, 
 test('the pod of a dead worker moves to another worker, with its volume', async () => {
   const client = await plane.api.get<Pod>('/api/v1/namespaces/apps/pods/client');
   const workers = (await untilPods(3, isReady)).map(({ spec }) => spec.nodeName);
-  const worker = workers.find((name) => name !== client.spec.nodeName) ?? '';
+  // The guide forwards a port to quorate-0, so that pod must survive.
+  const dead = workers[1] === client.spec.nodeName ? 2 : 1;
+  const worker = workers[dead] ?? '';
   const listVolumes = (): Promise<string> => kubectl('get', 'pvc', '--output=jsonpath={..volumeName}');
   const volumes = await listVolumes();
   const replace = ['WORKER', worker] as const;
   expect(await runbook.paste('Replace a dead worker', { last: 1, replace })).not.toContain('tainted');
   await machines.find(({ id }) => id === worker)?.kill9();
+  // Kubernetes still reports the dead pod as ready.
+  const healthyPod = ['quorate-1', `quorate-${3 - dead}`] as const;
+  expect(await runbook.paste('Replace a volume', { last: 2, replace: healthyPod })).toContain(
+    'the other pods are not a majority',
+  );
   await kubectl('wait', 'statefulset/quorate', '--for=jsonpath={.status.readyReplicas}=2', TIMEOUT);
 
   await runbook.follow('Replace a dead worker', { replace });
