@@ -35,7 +35,7 @@ function quotes(): readonly Quote[] {
   const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies`,
-    quote`(etcd: ${etcdKilledMs} ms with its longer default timeouts, and ${tunedKilledMs} ms with Quorate's)`,
+    quote`(etcd: ${etcdKilledMs} ms with its longer default timeouts, and ${tunedKilledMs} ms with equal timeouts)`,
     quote`**${isolatedFromS} to ${isolatedToS} s** after the leader's site is isolated`,
     quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms (${tunedKilledMs} ms with Quorate's timeouts) |`,
     quote`freezes | ${frozenMs} ms | ${etcdFrozenMs} ms (${tunedFrozenMs} ms with Quorate's timeouts) |`,
