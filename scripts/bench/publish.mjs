@@ -69,7 +69,8 @@ Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless 
   therefore show how running nodes respond to a new load.
 - **Idle usage** is measured on that cluster immediately after the gets.
 - **Large puts, jobs and the lock** each start on a new cluster.
-- **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key.
+- **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key. etcd's client also sends
+  keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node.
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
 
