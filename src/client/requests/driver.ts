@@ -136,14 +136,15 @@ export class EngineDriver {
    */
   countDown(limits: TimeoutAndSignal): () => number {
     let leftMs = limits.timeoutMs;
-    let readAt = this.now();
-    if (!(IS_DEFAULT_TIMEOUT in limits)) return () => leftMs - (this.now() - readAt);
+    const startedAt = this.now();
+    if (!(IS_DEFAULT_TIMEOUT in limits)) return () => leftMs - (this.now() - startedAt);
     let turn = this.#turn;
     this.#scheduleFlush();
     return () => {
       const now = this.now();
-      leftMs -= now - Math.max(turn.endedAt ?? now, readAt + this.#engine.queueMovedMs(readAt));
-      readAt = now;
+      // The call submitted its request in that turn, so the response to it also counts as movement.
+      const since = turn.endedAt ?? now;
+      leftMs -= now - since - this.#engine.queueMovedMs(since);
       turn = this.#turn;
       this.#scheduleFlush();
       return leftMs;

@@ -94,20 +94,29 @@ test('a burst fails one timeout after its last response, although later local re
   expect(resultsOf(fixture, ids)).toEqual(['ok', 'TIMEOUT unknown', 'TIMEOUT not-applied']);
 });
 
-/** Makes a call behind reads that take eight seconds on the client's clock. */
-async function behindBurst(call: (db: Db) => Promise<unknown>, timeoutMs?: number): Promise<void> {
-  await using store = await StoreNode.start();
-  let now = 0;
-  await using db = await connectWithPlatform({ ...nodePlatform, now: () => now }, store.node.url, {
-    timeoutMs,
-  });
+/** Connects to a node, and returns a function that starts reads which take eight seconds on its clock. */
+async function connectForBurst(store: StoreNode, timeoutMs?: number) {
+  let nowMs = 0;
+  // As with a real clock, no two readings are equal.
+  const now = (): number => {
+    nowMs += 0.001;
+    return nowMs;
+  };
+  const db = await connectWithPlatform({ ...nodePlatform, now }, store.node.url, { timeoutMs });
   const length = 8 * LIMITS.maxInFlight;
   store.scheduleReadResponse = (response) => {
-    now += 8_000 / length;
+    nowMs += 8_000 / length;
     response();
   };
-  const reads = Promise.allSettled(Array.from({ length }, () => db.get('a')));
-  await call(db);
+  const startBurst = () => Promise.allSettled(Array.from({ length }, () => db.get('a')));
+  return { db, startBurst, [Symbol.asyncDispose]: () => db.close() };
+}
+
+async function behindBurst(call: (db: Db) => Promise<unknown>, timeoutMs?: number): Promise<void> {
+  await using store = await StoreNode.start();
+  await using client = await connectForBurst(store, timeoutMs);
+  const reads = client.startBurst();
+  await call(client.db);
   await reads;
 }
 
@@ -123,6 +132,25 @@ test('calls that make several requests wait behind a burst too', async () => {
       db.cache({ prefix: 'a' }),
     ]),
   );
+});
+
+test('a transaction commits after its read was rejected once and waited behind a later burst', async () => {
+  await using store = await StoreNode.start();
+  await using client = await connectForBurst(store);
+  const { revision } = store;
+  const { script } = store.node;
+  let reads: Promise<unknown> | undefined;
+  store.node.script = {
+    ...script,
+    read: ({ id }, to) => {
+      store.node.script = script;
+      reads = client.startBurst();
+      to.send(failedResponse(id, 'OVERLOADED'));
+    },
+  };
+  await client.db.transact(async (tx) => tx.put('b', (await tx.get('b'))?.value ?? '1'));
+  expect(store.revision).toBe(revision + 1);
+  await reads;
 });
 
 test('the timeout of a call, and that of connect, hold behind a burst', async () => {

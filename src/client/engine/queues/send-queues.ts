@@ -110,9 +110,16 @@ export class SendQueues {
     return this.#memoryBytes < (isKeepAliveRequest(payload) ? 1.5 : 1.25) * MAX_WAITING_BYTES;
   }
 
-  /** Records that a node has given its final response to a request. */
-  answered({ submittedAt }: PendingRequest, now: Millis): void {
-    if (this.#queued > 0 || this.needsRetryToken) this.#progress.answered(submittedAt, now);
+  /**
+   * Records that a node has given its final response to a request. The response counts as movement of the
+   * queue if other requests are waiting.
+   *
+   * It also counts if the request was retried behind a burst. Such a request may be the last in the queue,
+   * and only its own response shows its call that the second wait was not an outage.
+   */
+  answered({ submittedAt, attempts, waitsSince }: PendingRequest, now: Millis): void {
+    const hasWaitedAgain = attempts > 1 && this.movedAt(waitsSince) > waitsSince;
+    if (this.#queued > 0 || this.needsRetryToken || hasWaitedAgain) this.#progress.answered(submittedAt, now);
   }
 
   /**
