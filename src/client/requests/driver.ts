@@ -130,9 +130,9 @@ export class EngineDriver {
 
   /**
    * Starts the timeout of a call that makes several requests. The returned function gives the remaining
-   * milliseconds. The default timeout excludes the time that a request waits behind earlier ones. It also
-   * excludes the rest of the event-loop turn in which the request was made, because a synchronous loop of
-   * many calls can block all responses for seconds.
+   * milliseconds. While requests are queued, the default timeout excludes the time in which the cluster
+   * serves the call's request or earlier ones. It also excludes the rest of the event-loop turn in which the
+   * request was made, because a synchronous loop of many calls can block all responses for seconds.
    */
   countDown(limits: TimeoutAndSignal): () => number {
     let leftMs = limits.timeoutMs;
@@ -142,7 +142,8 @@ export class EngineDriver {
     this.#scheduleFlush();
     return () => {
       const now = this.now();
-      // The call submitted its request in that turn, so the response to it also counts as movement.
+      // A call submits its request just after it reads the remaining time. Measuring from the end of that
+      // event-loop turn includes this request.
       const since = turn.endedAt ?? now;
       leftMs -= now - since - this.#engine.queueMovedMs(since);
       turn = this.#turn;

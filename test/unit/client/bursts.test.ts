@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import { keyText } from '../../../src/client/arguments/keys.ts';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { Db } from '../../../src/client/index.ts';
@@ -102,7 +103,9 @@ async function connectForBurst(store: StoreNode, timeoutMs?: number) {
     nowMs += 0.001;
     return nowMs;
   };
-  const db = await connectWithPlatform({ ...nodePlatform, now }, store.node.url, { timeoutMs });
+  // The clock almost stops after the burst, so a retry must not have a random delay.
+  const platform = { ...nodePlatform, now, random: () => 0 };
+  const db = await connectWithPlatform(platform, store.node.url, { timeoutMs });
   const length = 8 * LIMITS.maxInFlight;
   store.scheduleReadResponse = (response) => {
     nowMs += 8_000 / length;
@@ -134,24 +137,34 @@ test('calls that make several requests wait behind a burst too', async () => {
   );
 });
 
-test('a transaction commits after its read was rejected once and waited behind a later burst', async () => {
-  await using store = await StoreNode.start();
-  await using client = await connectForBurst(store);
-  const { revision } = store;
-  const { script } = store.node;
-  let reads: Promise<unknown> | undefined;
-  store.node.script = {
-    ...script,
-    read: ({ id }, to) => {
-      store.node.script = script;
-      reads = client.startBurst();
-      to.send(failedResponse(id, 'OVERLOADED'));
-    },
-  };
-  await client.db.transact(async (tx) => tx.put('b', (await tx.get('b'))?.value ?? '1'));
-  expect(store.revision).toBe(revision + 1);
-  await reads;
-});
+test.each([
+  ['once', 1],
+  ['twice', 2],
+])(
+  'a transaction commits after its read was rejected %s and waited behind a burst',
+  async (_, rejections) => {
+    await using store = await StoreNode.start();
+    await using client = await connectForBurst(store);
+    const { revision } = store;
+    const { script } = store.node;
+    let rejected = 0;
+    let reads: Promise<unknown> | undefined;
+    store.node.script = {
+      ...script,
+      read: (message, to) => {
+        const { id, query } = message;
+        const isOfTransaction = query.type === 'get' && query.keys.some((key) => keyText(key) === 'b');
+        if (!isOfTransaction || rejected === rejections) return script.read?.(message, to);
+        rejected += 1;
+        reads ??= client.startBurst();
+        to.send(failedResponse(id, 'OVERLOADED'));
+      },
+    };
+    await client.db.transact(async (tx) => tx.put('b', (await tx.get('b'))?.value ?? '1'));
+    expect([rejected, store.revision]).toEqual([rejections, revision + 1]);
+    await reads;
+  },
+);
 
 test('the timeout of a call, and that of connect, hold behind a burst', async () => {
   await expect(behindBurst((db) => db.get('a', { timeoutMs: 5_000 }))).rejects.toMatchObject({

@@ -114,11 +114,12 @@ export class SendQueues {
    * Records that a node has given its final response to a request. The response counts as movement of the
    * queue if other requests are waiting.
    *
-   * It also counts if the request was retried behind a burst. Such a request may be the last in the queue,
-   * and only its own response shows its call that the second wait was not an outage.
+   * It also counts if the request was retried while the queue was moving. A retry joins the end of the
+   * queue, so it may complete last. Without a record, the call that made the request would treat the whole
+   * wait as an outage (`EngineDriver.countDown`).
    */
   answered({ submittedAt, attempts, waitsSince }: PendingRequest, now: Millis): void {
-    const hasWaitedAgain = attempts > 1 && this.movedAt(waitsSince) > waitsSince;
+    const hasWaitedAgain = attempts > 1 && this.movedAt(waitsSince) > submittedAt;
     if (this.#queued > 0 || this.needsRetryToken || hasWaitedAgain) this.#progress.answered(submittedAt, now);
   }
 
