@@ -123,10 +123,7 @@ export class SendQueues {
     if (this.#queued > 0 || this.needsRetryToken || hasWaitedAgain) this.#progress.answered(submittedAt, now);
   }
 
-  /**
-   * Returns when a request that was submitted by this time was last served while others waited for their
-   * turn.
-   */
+  /** Returns when the queue last moved, counting only responses to requests submitted by this time. */
   movedAt(submittedBy: Millis): Millis {
     return this.#progress.movedAt(submittedBy);
   }
