@@ -382,7 +382,8 @@ export interface ConnectOptions {
    * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to
    * calls that wait for other clients, such as `lock`.
    *
-   * @defaultValue `5000`, excluding the time that a call is queued behind calls that the cluster is serving
+   * @defaultValue `5000`. While the client has queued requests, this default excludes the time in which the
+   * cluster is serving the call or earlier calls.
    */
   readonly timeoutMs?: number | undefined;
 
