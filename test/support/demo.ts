@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
+import { assertPortsFree, assignPorts } from '../../src/cli/demo/ports.ts';
 import { record } from '../tidy/manifest.ts';
-import { isFree } from './harness/free-ports.mjs';
+import { freePorts, isFree } from './harness/free-ports.mjs';
 import { Leftovers } from './harness/leftovers.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 
 /** Runs `quorate demo --no-shell` until disposal. */
 export interface Demo extends AsyncDisposable {
@@ -39,12 +41,13 @@ export async function startDemo(quorate: string, cwd: string, firstPort?: number
   throw new Error(`demo ended before it was ready:\n${stderrLines.join('\n')}`);
 }
 
-/** Node i uses port + 10 i for clients, and the next port for peers. */
-async function freeDemoPort(): Promise<number> {
-  for (let port = 21_000; port < 31_000; port += 100) {
-    const offsets = [0, 1, 10, 11, 20, 21];
-    const free = await Promise.all(offsets.map((offset) => isFree(port + offset)));
-    if (free.every(Boolean)) return port;
-  }
-  throw new Error('no free ports for a demo');
+/** Returns a value for `--port` from which all ports of a demo are free. */
+export async function freeDemoPort(nodes = 3): Promise<number> {
+  return await waitFor('a free range of ports', async () => {
+    const [base = 0] = await freePorts(1);
+    return await assertPortsFree(assignPorts(nodes, base), isFree).then(
+      () => base,
+      () => undefined,
+    );
+  });
 }

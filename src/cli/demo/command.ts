@@ -26,7 +26,7 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     )
     .option(
       '--port <PORT>',
-      'first client port, incremented by 10 per node; peer ports are one higher; default 7400',
+      'first client port, incremented by 10 per node; peer ports are one higher, and the console uses PORT + 2; default 7400',
       integerParser(1, 65_535),
     )
     .option(

@@ -10,12 +10,13 @@ import { hostMemoryBytes } from '../../server/config/host-memory.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
 import type { SettingKey } from '../../server/config/setting-definitions.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { type Endpoint, formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
 import { type ExitStatus, NodeProcess } from './node-process.ts';
-import type { NodePorts } from './ports.ts';
+import { consoleAddressOf, type NodePorts } from './ports.ts';
 
 /** The cluster of `--sites`: two sites and a witness. */
 export const MULTI_SITE_LAYOUT = {
@@ -46,6 +47,8 @@ interface DemoClusterOptions {
 
 export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
+  /** The URL of the demo's proxy, which serves the web console while any node is running. */
+  readonly consoleUrl: string;
   readonly #env: NodeJS.ProcessEnv;
   /**
    * The newest membership that any node has reported. A restarted node may report an older one until a leader
@@ -59,7 +62,9 @@ export class DemoCluster {
     this.nodes = plans.map(
       (plan, index) => new NodeProcess({ plan, zone: zones[index] ?? null, dir, args, onExit }),
     );
-    this.#env = nodeEnvironment(env, plans.length);
+    const consoleAddress = consoleAddressOf(plans);
+    this.consoleUrl = `http://${formatEndpoint(consoleAddress)}/`;
+    this.#env = nodeEnvironment(env, plans.length, consoleAddress);
     this.#membership = { index: 0, voters: plans.map(({ id }) => id) };
   }
 
@@ -148,6 +153,15 @@ export class DemoCluster {
     return await this.fetchReport().catch(() => buildClusterReport([]));
   }
 
+  /** Returns the client address of the leader, or else of any node that responds. Null if none does. */
+  async findConsoleNode(): Promise<Endpoint | null> {
+    const { leader, nodes } = await this.#fetchReportOrEmpty();
+    const statuses = statusesOf(nodes);
+    const running = this.nodes.filter(({ id, alive }) => alive && statuses.some((each) => each.id === id));
+    const node = running.find(({ id }) => id === leader) ?? running[0];
+    return node === undefined ? null : parseEndpoint(node.client);
+  }
+
   /** Records the newest membership. Call it before killing nodes, which may not have persisted it yet. */
   async refreshMembership(): Promise<void> {
     await this.#fetchReportOrEmpty();
@@ -224,9 +238,10 @@ const MALLOC_TUNABLES = [
  * all nodes the same address or zone. It adds defaults that divide this host's memory equally among the
  * nodes, and allows the faults of `drill` and `partition`.
  */
-function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
+function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number, { host, port }: Endpoint): NodeJS.ProcessEnv {
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, QUORATE_ZONE: _zone, ...rest } = env;
   const memoryBytes = hostMemoryBytes() / nodes;
+  const allowedOrigins = toEnvName('allowedOrigins' satisfies SettingKey);
   return {
     GLIBC_TUNABLES: MALLOC_TUNABLES,
     [toEnvName('memoryBudgetBytes' satisfies SettingKey)]: String(memoryBudgetFor(memoryBytes)),
@@ -234,5 +249,7 @@ function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessE
     // A node rejects etcd's variables, but a developer's shell may have them for an unrelated etcd.
     ...Object.fromEntries(Object.entries(rest).filter(([name]) => !name.startsWith('ETCD_'))),
     [toEnvName('drills' satisfies SettingKey)]: 'true',
+    // During a partition, the console polls the nodes on the other side directly.
+    [allowedOrigins]: `http://${host}:${port},http://localhost:${port},${env[allowedOrigins] ?? ''}`,
   };
 }

@@ -1,5 +1,6 @@
 /** `quorate demo`: a cluster that runs until this process exits. */
 
+import { TcpProxy } from '../../server/runtime/host/tcp-proxy.ts';
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
@@ -18,7 +19,7 @@ import {
 } from './data-directory.ts';
 import { DemoCluster, MULTI_SITE_LAYOUT } from './demo-cluster.ts';
 import type { ExitStatus, NodeProcess } from './node-process.ts';
-import { assertPortsFree, assignPorts } from './ports.ts';
+import { assertPortsFree, assignPorts, consoleAddressOf } from './ports.ts';
 import { Shell } from './shell.ts';
 
 const DEFAULT_NODES = 3;
@@ -51,7 +52,10 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
       deleteDirectoryIfTemporarySync(dir);
     },
   });
+  const consoleProxy = new TcpProxy();
+  consoleProxy.forwardTo(() => cluster.findConsoleNode());
   try {
+    await consoleProxy.open(consoleAddressOf(plans));
     printNotice(`Starting ${nodes} ${nodes === 1 ? 'node' : 'nodes'} …`);
     if ((await Promise.race([startCluster(cluster, dir, printNotice), stopping.received])) !== undefined) {
       return EXIT.ok;
@@ -64,6 +68,7 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
     return await runShell(shell, { cluster, dir, io, stopping, format: flags.output });
   } finally {
     printNotice = (line) => void io.stderr.write(`${line}\n`);
+    await consoleProxy.close();
     await stopClusterAndCleanUp(cluster, dir, printNotice);
   }
 }
@@ -157,7 +162,7 @@ async function printReadyAndWaitForStop(
   const line = {
     event: 'ready',
     endpoints,
-    console: consoleUrl(cluster),
+    console: cluster.consoleUrl,
     data: dir.path,
     temporary: dir.temporary,
     nodes: nodes.map(({ id, pid, client, peer }) => ({ id, pid, client, peer })),
@@ -165,11 +170,6 @@ async function printReadyAndWaitForStop(
   io.stdout.write(`${JSON.stringify(line)}\n`);
   await stopping.received;
   return EXIT.ok;
-}
-
-/** Returns the console URL of the first node. Any node would do, since each shows the whole cluster. */
-function consoleUrl({ endpoints }: DemoCluster): string {
-  return `http://${endpoints[0]}/`;
 }
 
 function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean): string {
@@ -186,7 +186,7 @@ function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean):
         `  ${bold(id)}  ${zone === null ? '' : `zone ${zone}  `}${client}  ${dim(`pid ${pid}`)}`,
     ),
     '',
-    `  console    ${consoleUrl(cluster)} ${dim(`(to watch a failover: ${fault})`)}`,
+    `  console    ${cluster.consoleUrl} ${dim(`(to watch a failover: ${fault})`)}`,
     `  data, logs ${dir.path} ${dim(`(${lifetime})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,

@@ -1,7 +1,8 @@
 /** Chooses the ports of a demo's nodes, and checks that they are free. */
 import { createServer } from 'node:net';
 
-import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 
 export interface NodePorts {
   readonly id: string;
@@ -13,6 +14,7 @@ export type IsPortFree = (port: number) => Promise<boolean>;
 
 const HOST = '127.0.0.1';
 const PORT_STRIDE = 10;
+const CONSOLE_PORT_OFFSET = 2;
 const MAX_PORT = 65_535;
 
 /**
@@ -20,9 +22,9 @@ const MAX_PORT = 65_535;
  * port.
  */
 export function assignPorts(count: number, port: number): readonly NodePorts[] {
-  const highest = port + PORT_STRIDE * (count - 1) + 1;
+  const highest = port + Math.max(PORT_STRIDE * (count - 1) + 1, CONSOLE_PORT_OFFSET);
   if (highest > MAX_PORT) {
-    const hint = `--port must not exceed ${MAX_PORT - PORT_STRIDE * (count - 1) - 1}`;
+    const hint = `--port must not exceed ${MAX_PORT - (highest - port)}`;
     throw invalidArgumentError(`${count} nodes from port ${port} would need port ${highest}`, hint);
   }
   return Array.from({ length: count }, (_, index) => ({
@@ -30,6 +32,11 @@ export function assignPorts(count: number, port: number): readonly NodePorts[] {
     clientPort: port + PORT_STRIDE * index,
     peerPort: port + PORT_STRIDE * index + 1,
   }));
+}
+
+/** Returns the address of the web console, whose port follows the two ports of the first node. */
+export function consoleAddressOf(plans: readonly NodePorts[]): Endpoint {
+  return { host: HOST, port: (plans[0]?.clientPort ?? 0) + CONSOLE_PORT_OFFSET };
 }
 
 /**
@@ -40,29 +47,11 @@ export async function assertPortsFree(
   plans: readonly NodePorts[],
   isFree: IsPortFree = isPortFree,
 ): Promise<void> {
-  for (const { id, clientPort, peerPort } of plans) {
-    for (const [port, purpose] of [
-      [clientPort, 'client'],
-      [peerPort, 'peer'],
-    ] as const) {
-      if (await isFree(port)) continue;
-      throw await portInUseError(port, `${id} ${purpose} port`, plans, isFree);
-    }
-  }
-}
-
-async function portInUseError(
-  port: number,
-  purpose: string,
-  plans: readonly NodePorts[],
-  isFree: IsPortFree,
-): Promise<QuorateError> {
-  const other = await findFreeBasePort(plans, isFree);
-  const hint =
-    other === null
-      ? 'stop the other process, or choose a different --port'
-      : `try quorate demo --port ${other}`;
-  return errorWithHint('ADDRESS_IN_USE', `port ${port} is already in use (${purpose})`, hint);
+  const used = await findUsedPort(plans, isFree);
+  if (used === null) return;
+  const other = (await findFreeBasePort(plans, isFree)) ?? 'PORT';
+  const hint = `stop the other process, or try quorate demo --port ${other} (in a clone: npm start -- --port ${other})`;
+  throw errorWithHint('ADDRESS_IN_USE', `port ${used.port} is already in use (${used.purpose} port)`, hint);
 }
 
 /**
@@ -73,16 +62,20 @@ async function findFreeBasePort(plans: readonly NodePorts[], isFree: IsPortFree)
   const base = plans[0]?.clientPort ?? 0;
   for (let candidate = base + 100; candidate <= base + 10_000; candidate += 100) {
     if (candidate + PORT_STRIDE * plans.length > MAX_PORT) return null;
-    if (await areAllPortsFree(assignPorts(plans.length, candidate), isFree)) return candidate;
+    if ((await findUsedPort(assignPorts(plans.length, candidate), isFree)) === null) return candidate;
   }
   return null;
 }
 
-async function areAllPortsFree(plans: readonly NodePorts[], isFree: IsPortFree): Promise<boolean> {
-  for (const { clientPort, peerPort } of plans) {
-    if (!(await isFree(clientPort)) || !(await isFree(peerPort))) return false;
+async function findUsedPort(plans: readonly NodePorts[], isFree: IsPortFree) {
+  const nodePorts = plans.flatMap(({ id, clientPort, peerPort }) => [
+    { port: clientPort, purpose: `${id} client` },
+    { port: peerPort, purpose: `${id} peer` },
+  ]);
+  for (const each of [...nodePorts, { port: consoleAddressOf(plans).port, purpose: 'console' }]) {
+    if (!(await isFree(each.port))) return each;
   }
-  return true;
+  return null;
 }
 
 /**

@@ -11,8 +11,10 @@ import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { printStatus } from '../cluster/status-table.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
+import { findCommand } from '../command/command-words.ts';
 import { configureCommander } from '../command/commander-setup.ts';
 import type { RunWithClient } from '../command/context.ts';
+import { shortenHelp } from '../command/short-help.ts';
 import { addDataCommands } from '../data/commands.ts';
 import { pollUntilFindingsStable, printDiagnosis } from '../doctor/doctor.ts';
 import { addDrillCommands } from '../drill/command.ts';
@@ -41,6 +43,9 @@ export const SHELL_COMMANDS: readonly string[] =
   'put get delete scan increment touch history revert watch txn lease fence session compact resolve drill report status doctor placement transfer kill restart partition heal help exit'.split(
     ' ',
   );
+
+/** The commands that `help` lists without `--all`, in this order. They fit a terminal of 80 by 24. */
+const COMMON_COMMANDS = 'kill restart partition heal status doctor put get delete scan watch exit'.split(' ');
 
 const RESTART_MESSAGES = {
   ready: 'is running again',
@@ -89,6 +94,18 @@ export function buildShellProgram(context: ShellContext): Command {
   // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their
   // `--help` too.
   return program.helpOption(false);
+}
+
+/** Limits the help of a shell program to the faults and the basic key commands. */
+export function shortenShellHelp(program: Command): void {
+  shortenHelp(
+    program,
+    {
+      commandUsage: () => usageOf(program, program),
+      visibleCommands: () => COMMON_COMMANDS.flatMap((name) => findCommand(program, name) ?? []),
+    },
+    `NODE is ${NODE_NAMES}.\nType help COMMAND for details, or help --all for all commands.`,
+  );
 }
 
 function usageOf(command: Command, program: Command): string {

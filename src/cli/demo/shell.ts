@@ -11,7 +11,7 @@ import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
 import { colorize, formatError, hasColor, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoCluster } from './demo-cluster.ts';
-import { buildShellProgram, SHELL_COMMANDS, type ShellContext } from './shell-program.ts';
+import { buildShellProgram, SHELL_COMMANDS, type ShellContext, shortenShellHelp } from './shell-program.ts';
 
 const HISTORY_LINES = 500;
 
@@ -115,6 +115,7 @@ export class Shell {
       if (words.length === 0) return;
       this.#commands += 1;
       const program = buildShellProgram(context);
+      if (!words.includes('--all')) shortenShellHelp(program);
       await program.parseAsync(rewriteHelpCommand(program, words), { from: 'user' });
     } catch (thrown) {
       if (thrown instanceof CommanderError && thrown.exitCode === 0) return;

@@ -8,18 +8,20 @@ import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import { systemHost } from '../../server/node/system-host.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
+import { TcpProxy } from '../../server/runtime/host/tcp-proxy.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
-import { Relay } from './relay.ts';
 
 /** The heap belongs to the test, so the nodes do not watch it. The heap meter would also set flags of V8. */
 const { openHeap: _openHeap, ...HOST }: NodeHost = systemHost;
 
 export class LocalMember implements Member {
   readonly id: string;
-  readonly clientPort = new Relay();
-  readonly peerPort = new Relay();
+  // The proxies solve two races for free ports: the nodes must know each other's addresses before they start,
+  // and the address of a stopped node must not go to another test before the restart.
+  readonly clientPort = new TcpProxy();
+  readonly peerPort = new TcpProxy();
   readonly #settingsOf: (member: LocalMember) => NodeSettings;
   #node: RunningNode | null = null;
   #peerIds: readonly string[] = [];
@@ -51,20 +53,20 @@ export class LocalMember implements Member {
   }
 
   async openPorts(): Promise<void> {
-    await this.clientPort.open();
-    await this.peerPort.open();
+    await this.clientPort.open(FREE_PORT);
+    await this.peerPort.open(FREE_PORT);
   }
 
   async start(): Promise<void> {
     const settings = this.#settingsOf(this);
-    const behindRelays = { ...settings, clientListen: FREE_PORT, peerListen: FREE_PORT };
-    const node = await openNode(behindRelays, { log: await openStderrLog(settings), host: HOST });
+    const behindProxies = { ...settings, clientListen: FREE_PORT, peerListen: FREE_PORT };
+    const node = await openNode(behindProxies, { log: await openStderrLog(settings), host: HOST });
     this.#node = node;
     this.#peerIds = settings.peers.map(({ id }) => id);
     void node.failed.then((error) => (this.#failure ??= error));
     node.isolateFrom(this.#isolatedFrom);
-    this.clientPort.forwardTo(node.clientAddress);
-    this.peerPort.forwardTo(node.peerAddress);
+    this.clientPort.forwardTo(() => node.clientAddress);
+    this.peerPort.forwardTo(() => node.peerAddress);
   }
 
   async found(): Promise<void> {

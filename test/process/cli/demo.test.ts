@@ -6,9 +6,10 @@ import path from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
+import { freeDemoPort } from '../../support/demo.ts';
 import { attempt } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
-import { freePorts, isFree } from '../../support/harness/free-ports.mjs';
+import { isFree } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
@@ -26,17 +27,6 @@ interface Ready {
     readonly client: string;
     readonly peer: string;
   }[];
-}
-
-/** Returns a value for --port from which all ports of a demo are free. */
-async function freeBase(nodes = 3): Promise<number> {
-  return await waitFor('a free range of ports', async () => {
-    const [base = 0] = await freePorts(1);
-    for (let index = 0; index < nodes; index += 1) {
-      if (!(await isFree(base + 10 * index)) || !(await isFree(base + 10 * index + 1))) return undefined;
-    }
-    return base;
-  });
 }
 
 async function readyLine(demo: RunningCommand): Promise<Ready> {
@@ -58,7 +48,7 @@ describe('demo --no-shell', () => {
   test('prints one ready line, uses the documented ports, and deletes its data after SIGTERM', {
     tags: ['long'],
   }, async () => {
-    const port = await freeBase(5);
+    const port = await freeDemoPort(5);
     await using demo = new RunningCommand(['demo', '--nodes', '5', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     expect(ready.nodes.map(({ id, client, peer }) => [id, client, peer])).toEqual(
@@ -86,7 +76,7 @@ describe('demo --no-shell', () => {
   test('reports a killed node without restarting it, and the others continue', {
     tags: ['long'],
   }, async () => {
-    const port = await freeBase();
+    const port = await freeDemoPort();
     await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     const [victim, ...others] = ready.nodes;
@@ -103,7 +93,7 @@ describe('demo --no-shell', () => {
   });
 
   test('terminates its nodes when it is killed itself', { tags: ['long'] }, async () => {
-    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeBase())]);
+    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeDemoPort())]);
     const ready = await readyLine(demo);
     demo.signal('SIGKILL');
     await demo.ended;
@@ -112,7 +102,7 @@ describe('demo --no-shell', () => {
   });
 
   test('leaves nothing behind when its terminal closes', { tags: ['long'] }, async () => {
-    const port = await freeBase(1);
+    const port = await freeDemoPort(1);
     await using demo = new RunningCommand(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     // The paused node delays the stop until the second signal has been sent.
@@ -127,7 +117,7 @@ describe('demo --no-shell', () => {
   });
 
   test('stops immediately after a second signal', { tags: ['long'] }, async () => {
-    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeBase())]);
+    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeDemoPort())]);
     const ready = await readyLine(demo);
     // A paused node would delay a graceful stop.
     for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
@@ -142,7 +132,7 @@ describe('demo --no-shell', () => {
   test('reports an occupied port before anything starts, with a --port that works', {
     tags: ['long'],
   }, async () => {
-    const port = await freeBase();
+    const port = await freeDemoPort();
     const server = createServer();
     await new Promise<void>((resolve) => {
       server.listen(port + 11, '127.0.0.1', resolve);
@@ -164,7 +154,9 @@ describe('demo --no-shell', () => {
 });
 
 describe('the shell, from a pipe', () => {
-  test('writes, kills its leader, reads and restarts the node, with only the results on standard output', async () => {
+  test('writes, kills its leader, reads and restarts the node, with only the results on standard output', {
+    tags: ['long'],
+  }, async () => {
     const script = `
       put greeting "hello world"
       get greeting
@@ -177,7 +169,9 @@ describe('the shell, from a pipe', () => {
       get hits
       exit
       put never reached`;
-    const { code, out, err } = await quorate(['demo', '--port', String(await freeBase())], { input: script });
+    const { code, out, err } = await quorate(['demo', '--port', String(await freeDemoPort())], {
+      input: script,
+    });
     expect(out.split('\n').slice(1)).toEqual([
       'hello world',
       '41',
@@ -207,11 +201,11 @@ describe('the shell, from a pipe', () => {
       // The same command as in the help's examples.
       'quorate get a',
       'lease keep-alive 5',
-      'help',
+      'help --all',
       'kill n1 n2 n3',
       'status',
     ];
-    const { code, out, err } = await quorate(['demo', '--port', String(await freeBase())], {
+    const { code, out, err } = await quorate(['demo', '--port', String(await freeDemoPort())], {
       input: script.join('\n'),
     });
     expect(err).toContain("error[INVALID_ARGUMENT]: unknown command 'gte'\nhint: Did you mean get?");
@@ -222,7 +216,7 @@ describe('the shell, from a pipe', () => {
     expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: use lease keep-alive ID --once, /);
     expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: run restart NODE to start a stopped node, /);
     expect(out).toMatch(/^\d+\nx\n/);
-    expect(out).toContain('kill');
+    expect(out).toContain('compact');
     expect(code).toBe(2);
   });
 
@@ -238,7 +232,7 @@ describe('the shell, from a pipe', () => {
       placement set --voters b=2,c=1
       get greeting
       partition a b c`;
-    const args = ['demo', '--sites', '--port', String(await freeBase(5)), '--output', 'table'];
+    const args = ['demo', '--sites', '--port', String(await freeDemoPort(5)), '--output', 'table'];
     const { out, err } = await quorate(args, { input: script });
     expect(err).toContain('n1, n2 partitioned from n3, n4, n5');
     expect(out).toMatch(/^warning +zone a is isolated/mu);
@@ -278,14 +272,16 @@ describe('the shell, from a pipe', () => {
     { tags: ['long'] },
     async ({ flags, script, results }) => {
       const input = `${script}; put a 1`.replaceAll(';', '\n');
-      const { code, err } = await quorate(['demo', ...flags, '--port', String(await freeBase(5))], { input });
+      const { code, err } = await quorate(['demo', ...flags, '--port', String(await freeDemoPort(5))], {
+        input,
+      });
       expect(err.match(/^n\d is running.*/gmu)).toEqual(results);
       expect(code).toBe(0);
     },
   );
 
   test('restart kills a frozen node, and stops waiting for a frozen quorum', { tags: ['long'] }, async () => {
-    await using demo = new RunningCommand(['demo', '--nodes', '2', '--port', String(await freeBase(2))]);
+    await using demo = new RunningCommand(['demo', '--nodes', '2', '--port', String(await freeDemoPort(2))]);
     const pids = (await demo.waitForStderr(/pid (\d+)\n.*pid (\d+)\n/u)).slice(1).map(Number);
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
     try {
@@ -300,7 +296,7 @@ describe('the shell, from a pipe', () => {
   });
 
   test('exits gracefully when its output is closed', { tags: ['long'] }, async () => {
-    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))]);
     const [, data = ''] = await demo.waitForStderr(/data, logs (\S+)/);
     demo.stopReading();
     await demo.writeInput(Buffer.from('put a 1\n'));
@@ -309,7 +305,7 @@ describe('the shell, from a pipe', () => {
   });
 
   test('without input runs like --no-shell instead of ending', { tags: ['long'] }, async () => {
-    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))]);
     demo.end();
     const ready = await readyLine(demo);
     demo.signal('SIGTERM');
@@ -321,7 +317,7 @@ describe('the shell, from a pipe', () => {
 test('on a terminal, Ctrl-C cancels the running command, and stops the demo only at the prompt', {
   tags: ['long', 'linux'],
 }, async () => {
-  const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
+  const args = ['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))];
   await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
   const type = async (keys: string, expected: RegExp): Promise<void> => {
     await demo.writeInput(Buffer.from(keys));
@@ -347,7 +343,7 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
 });
 
 test('Ctrl-C during restart does not leave the node stopped', { tags: ['long', 'linux'] }, async () => {
-  const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
+  const args = ['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))];
   await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
   await demo.waitForStdout(/quorate> /u);
   const pid = Number((await demo.waitForStdout(/pid (\d+)/u))[1]);
@@ -368,7 +364,7 @@ test('Ctrl-C during restart does not leave the node stopped', { tags: ['long', '
 test('keeps the directory given with --data, and can start from it again', { tags: ['long'] }, async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-kept-'));
   try {
-    const args = ['demo', '--data', path.join(dir, 'here'), '--port', String(await freeBase(5))];
+    const args = ['demo', '--data', path.join(dir, 'here'), '--port', String(await freeDemoPort(5))];
     const first = await quorate([...args, '--nodes', '5'], { input: 'put kept value' });
     expect(first).toMatchObject({ code: 0 });
     expect(first.err).toContain(`data saved in ${dir}`);
@@ -387,7 +383,7 @@ test('bootstraps no second cluster in a directory whose nodes have lost their da
 }, async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));
   try {
-    const args = ['demo', '--data', dir, '--nodes', '1', '--port', String(await freeBase(1))];
+    const args = ['demo', '--data', dir, '--nodes', '1', '--port', String(await freeDemoPort(1))];
     expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
     await rm(path.join(dir, 'n1'), { recursive: true });
     await using demo = new RunningCommand([...args, '--no-shell']);
@@ -430,7 +426,7 @@ test.each([
       '--nodes',
       '1',
       '--port',
-      String(await freeBase(1)),
+      String(await freeDemoPort(1)),
     ];
     await using npm = new RunningCommand(args, {}, findProgram('npm') ?? 'npm', ['setsid']);
     try {

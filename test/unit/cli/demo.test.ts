@@ -71,7 +71,9 @@ describe('ports', () => {
     await expect(assertPortsFree(assignPorts(3, 7400), isFree)).rejects.toMatchObject({
       code: 'ADDRESS_IN_USE',
       message: 'port 7411 is already in use (n2 peer port)',
-      details: { hint: 'try quorate demo --port 7700' },
+      details: {
+        hint: 'stop the other process, or try quorate demo --port 7700 (in a clone: npm start -- --port 7700)',
+      },
     });
   });
 
