@@ -12,9 +12,11 @@ const hasColor = process.stdout.isTTY && !process.env['NO_COLOR'] && process.env
 const color = (style, text) => (hasColor ? styleText(style, text, { validateStream: false }) : text);
 
 console.log('Starting five nodes in containers.');
+let caveat = '';
 const cluster = await startContainerCluster({ nodes: 5 }).catch((error) => {
   if (error.code !== 'RESOURCE_UNAVAILABLE') throw error;
   console.log(`Containers are unavailable: ${error.message}.\nThe five nodes run in this process instead.`);
+  caveat = ' in one process; no containers were used';
   return startTestCluster({ nodes: 5 });
 });
 process.removeAllListeners('warning'); // The SDK would warn of the outage that this demo causes.
@@ -35,8 +37,8 @@ const clientOf = (/** @type {Node} */ node) => connect(node.url, { discover: fal
 const clients = Promise.allSettled(cluster.nodes.flatMap((node) => [write(node), observe(node)]));
 const scenario = run().catch((error) => state.isClosing || check(false, `the demo stopped: ${error.stack}`));
 const exitCode = await Promise.race([scenario.then(() => Number(state.isBroken)), interrupted]);
-if (exitCode === 0) console.log(color('green', 'All checks passed.'));
-if (exitCode === 1) console.log(color('red', 'A check FAILED.'));
+if (exitCode === 0) console.log(color('green', `All checks passed${caveat}.`));
+if (exitCode === 1) console.log(color('red', `A check FAILED${caveat}.`));
 state.isClosing = true;
 await cluster.close();
 process.exit(typeof exitCode === 'number' ? exitCode : 130);

@@ -1,6 +1,8 @@
 /** Runs examples/partition, which is `npm run demo:partition`, with short phases. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { cp, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -8,6 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { editsOf } from '../sim/mutants/mutant.mjs';
 import { MUTANTS } from '../sim/mutants/mutants.mjs';
 import { run } from '../support/engine/command.mjs';
+import { freePorts } from '../support/harness/free-ports.mjs';
 import { Build } from '../support/mutation/build.mjs';
 import { report } from '../support/report.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
@@ -31,14 +34,25 @@ test('the leader and a follower of five are partitioned: they acknowledge nothin
   expect(code).toBe(0);
 });
 
-test('without Docker, the demo says what to install, and tells the same story in its process', {
+test('without Docker, the demo gives the cause, runs in its process, and says so in its last line', {
   tags: ['long'],
 }, async () => {
   const { code, out } = await runDemo(ROOT, WITHOUT_DOCKER);
-  expect(out).toContain('install and start Docker');
+  expect(out).toMatch(/getaddrinfo \w+ no\.\.host|install and start Docker/u);
+  expect(out).toMatch(/no containers were used\.\n$/u);
   expect(out).toContain(FALLBACK);
   expectWholeStory(out);
   expect(code).toBe(0);
+});
+
+test('the notice quotes the error of an engine that is running', { tags: ['long'] }, async () => {
+  const engine = createServer((_, response) => response.writeHead(500).end('{"message":"no bridge"}'));
+  const [port] = await freePorts(1);
+  await once(engine.listen(port, '127.0.0.1'), 'listening');
+  onTestFinished(() => void engine.close());
+  const { out } = await runDemo(ROOT, { ...WITHOUT_DOCKER, DOCKER_HOST: `tcp://127.0.0.1:${port}` });
+  expect(out).toMatch(/Containers are unavailable: .*no bridge/u);
+  expect(out).not.toContain('install and start Docker');
 });
 
 test.each([

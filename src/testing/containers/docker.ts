@@ -15,19 +15,41 @@ export interface DockerConnection {
   readonly client: Testcontainers.ContainerRuntimeClient;
 }
 
-/** Rejects with RESOURCE_UNAVAILABLE, and says what to install. */
+/** Rejects with RESOURCE_UNAVAILABLE, and says what failed and how to fix it. */
 export async function connectToDocker(): Promise<DockerConnection> {
   // An optional peer dependency: applications that use only `startTestCluster` do not have it.
   const library = await import('testcontainers').catch((cause: unknown) => {
     const problem = `failed to load the testcontainers package (${messageOf(cause)})`;
     throw unavailableError(problem, 'run npm install --save-dev testcontainers@11', cause);
   });
-  const client = await library.getContainerRuntimeClient().catch((cause: unknown) => {
-    const advice =
-      'install and start Docker Engine or Docker Desktop. On Linux, this user must be root or in the docker group. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';
-    throw unavailableError('cannot connect to Docker Engine', advice, cause);
-  });
-  return { library, client };
+  // testcontainers tries several addresses, and reports why each one failed only to its debug log.
+  const { log } = library;
+  const debug = log.debug.bind(log);
+  const failures = new Set<string>();
+  log.debug = (message, options) => {
+    const failure = /does not work: "(?:Error: )?(.*)"/su.exec(message)?.[1];
+    if (failure !== undefined) failures.add(failure.trim());
+    debug(message, options);
+  };
+  try {
+    return { library, client: await library.getContainerRuntimeClient() };
+  } catch (cause) {
+    const reason = [...failures].join('; ') || messageOf(cause);
+    throw unavailableError(`cannot use Docker Engine (${reason})`, adviceFor(reason), cause);
+  } finally {
+    // Uncovers the method of the logger's class.
+    Reflect.deleteProperty(log, 'debug');
+  }
+}
+
+function adviceFor(reason: string): string {
+  // In a container, testcontainers looks up the address of Docker's host in the default bridge network.
+  if (/no such network|getaddrinfo/u.test(reason)) {
+    return "set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host, such as 127.0.0.1";
+  }
+  if (reason.includes('HTTP code')) return "check the engine's log";
+  if (reason.includes('EACCES')) return 'run as root, or add this user to the docker group';
+  return 'install and start Docker Engine or Docker Desktop. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';
 }
 
 /** Puts the advice into the message, because test runners do not print the hint of an error. */
