@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { chart } from './chart.mjs';
 import { COSTS, FIGURES } from './figure-names.mjs';
-import { measuredWorkloads, ratiosOf, report } from './report.mjs';
+import { measuredWorkloads, ratiosOf, report, summary } from './report.mjs';
 
 /**
  * @typedef {import('./run.mjs').Run} Run
@@ -53,6 +53,8 @@ function page(run) {
   return `# Benchmarks
 
 This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine.
+
+${summary(run)}
 
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 

@@ -26,6 +26,34 @@ export function report(run) {
   ].join('\n\n');
 }
 
+/** The label, workload, figure and unit of each row. @type {readonly [string, string, FigureName, string][]} */
+const SUMMARY_ROWS = [
+  ['Failover after the leader is killed', 'F1', 'killMs', ' ms'],
+  ["The same, etcd with Quorate's timeouts", 'F1t', 'killMs', ' ms'],
+  ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
+  ["The same, etcd with Quorate's timeouts", 'F1t', 'freezeMs', ' ms'],
+  ["64 concurrent writers, each store's own client", 'W2', 'opsPerSecond', ' writes/s'],
+  ["64 concurrent writers, etcd's client", 'W2go', 'opsPerSecond', ' writes/s'],
+  ['64 concurrent writers, 16 KiB values', 'V1', 'opsPerSecond', ' writes/s'],
+  ['One writer', 'W1', 'opsPerSecond', ' writes/s'],
+  ['One writer, in the first seconds of a new cluster', 'W1new', 'opsPerSecond', ' writes/s'],
+  ['2,000 quiet clients: CPU usage of all nodes', 'N2000', 'nodesCpuPercent', '% of a core'],
+  ['2,000 quiet clients: time until all see a change', 'N2000', 'changeMs', ' ms'],
+  ['Idle memory of the largest node, 100,000 keys', 'I1', 'rssMib', ' MiB'],
+  ['Follower catch-up after 100,000 writes', 'S1', 'caughtUpMs', ' ms'],
+];
+
+/** Formats the medians of the main workloads as a table. @param {Run} run */
+export function summary(run) {
+  const rows = SUMMARY_ROWS.flatMap(([label, workloadName, name, unit]) => {
+    const workload = measuredWorkloads(run).find((each) => each.name === workloadName);
+    if (workload === undefined) return [];
+    const columns = ['quorate', PEER].map((contender) => valuesOf(run, workload, contender, name));
+    return [[label, ...columns.map((values) => (values.length === 0 ? '-' : figure(median(values)) + unit))]];
+  });
+  return table([['Three nodes on one machine', 'Quorate', 'etcd'], ...rows]);
+}
+
 /** @param {Run} run */
 export function measuredWorkloads(run) {
   return WORKLOADS.filter(({ name }) => run.samples.some((sample) => sample.workload === name));

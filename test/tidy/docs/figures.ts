@@ -15,37 +15,22 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 function quotes(): readonly Quote[] {
   const tunedFailover = "leader failover, etcd with Quorate's timeouts";
   const [killedMs, etcdKilledMs] = benchmark('leader failover', 'write downtime after SIGKILL');
-  const [frozenMs, etcdFrozenMs] = benchmark('leader failover', 'write downtime after SIGSTOP');
   const [, tunedKilledMs] = benchmark(tunedFailover, 'write downtime after SIGKILL');
-  const [, tunedFrozenMs] = benchmark(tunedFailover, 'write downtime after SIGSTOP');
-  const [isolatedFromS, isolatedToS] = find(
-    'docs/operate/high-availability.md',
-    /([\d.]+) to ([\d.]+) s if it is isolated/u,
-  );
   const [millions, gib] = find(
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
   );
   const [single, etcdSingle] = benchmark('sequential puts');
   const [many, etcdMany] = benchmark('64 concurrent puts');
-  const [manyFromGo] = benchmark('64 concurrent puts, etcd Go client');
-  const [fleetCpu, etcdFleetCpu] = benchmark('2,000 quiet clients', 'all nodes');
-  const [changeMs, etcdChangeMs] = benchmark('2,000 quiet clients', 'change reaches all clients');
   const [memory, etcdMemory] = benchmark('idle cluster, 100,000 keys', 'RSS');
   const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
-    quote`**${killedMs} ms** after the leader's process dies`,
-    quote`(etcd: ${etcdKilledMs} ms with its longer default timeouts, and ${tunedKilledMs} ms with equal timeouts)`,
-    quote`**${isolatedFromS} to ${isolatedToS} s** after the leader's site is isolated`,
-    quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms (${tunedKilledMs} ms with Quorate's timeouts) |`,
-    quote`freezes | ${frozenMs} ms | ${etcdFrozenMs} ms (${tunedFrozenMs} ms with Quorate's timeouts) |`,
-    quote`own client | ${many} writes/s | ${etcdMany} writes/s |`,
-    quote`etcd's client | ${manyFromGo} writes/s | ${etcdMany} writes/s |`,
-    quote`One writer | ${single} writes/s | ${etcdSingle} writes/s |`,
-    quote`all nodes | ${fleetCpu}% of a core | ${etcdFleetCpu}% of a core |`,
-    quote`see a change | ${changeMs} ms | ${etcdChangeMs} ms |`,
-    quote`100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
-    quote`100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
+    quote`**${killedMs} ms** after the leader is killed`,
+    quote`(etcd: ${etcdKilledMs} ms, or ${tunedKilledMs} ms with Quorate's shorter timeouts)`,
+    quote`**${many} writes/s** (etcd: ${etcdMany})`,
+    quote`(${etcdSingle} writes/s against ${single})`,
+    quote`(${etcdMemory} MiB against ${memory} with`,
+    quote`(${etcdCatchUp} ms against ${catchUp} after`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];
 }
@@ -79,9 +64,10 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the medians of Quorate and etcd in a row of the first table of docs/reference/benchmarks.md. */
+/** Returns the medians of Quorate and etcd in a row of the results table of docs/reference/benchmarks.md. */
 function benchmark(workload: string, metric = ''): readonly string[] {
-  const rows = readText('docs/reference/benchmarks.md')
+  const [, results = ''] = readText('docs/reference/benchmarks.md').split('## Results');
+  const rows = results
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
