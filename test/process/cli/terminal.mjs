@@ -1,4 +1,7 @@
-/** Runs the command line in a separate terminal (`script` of util-linux). Standard input is typed into it. */
+/**
+ * Runs the command line in a separate terminal (`script` of util-linux). Standard input is typed into it.
+ * TERMINAL_COMMAND is a shell command to run instead.
+ */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
@@ -10,9 +13,17 @@ const line = [process.execPath, MAIN, ...process.argv.slice(2)].map(
 // for it.
 const terminal = spawn(
   'script',
-  ['--quiet', '--return', '--command', `exec ${line.join(' ')}`, '/dev/null'],
+  [
+    '--quiet',
+    '--return',
+    '--command',
+    process.env['TERMINAL_COMMAND'] ?? `exec ${line.join(' ')}`,
+    '/dev/null',
+  ],
   {
     stdio: 'inherit',
   },
 );
+// Closes the terminal, which sends SIGHUP to its command.
+process.on('SIGTERM', () => terminal.kill('SIGKILL'));
 terminal.on('exit', (code) => process.exit(code ?? 1));

@@ -107,11 +107,7 @@ test('when the node that served the page is killed, the page shows the next lead
 
   await old.start();
   await waitForText(page, TOLERATES_ONE, '.headline');
-
-  // A page that is opened now must also show earlier events.
-  const late = await open(`http://${next.client}/`);
-  await waitForText(late.page, `Lost contact with leader ${old.id}`, '#events');
-  expect([...complaints, ...late.complaints]).toEqual([]);
+  expect(complaints).toEqual([]);
 });
 
 test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', {

@@ -61,7 +61,7 @@ export const TIERS = [
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
-    needs: ['chromium'],
+    needs: ['chromium', 'linux'],
   },
   {
     name: 'runtimes',
