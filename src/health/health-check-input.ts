@@ -46,7 +46,7 @@ export function toHealthCheckInput(report: ClusterReport): HealthCheckInput {
     if (node.status !== null) return [];
     // A learner's links count too: it may be the only node that responds.
     const linkedBy = statusesOf(report.nodes).flatMap((status) =>
-      isConnectedTo(status, node.id) ? status.id : [],
+      node.hasRelayFailed !== true && isConnectedTo(status, node.id) ? status.id : [],
     );
     return [{ ...node, linkedBy }];
   });

@@ -23,6 +23,8 @@ export interface NodeReport {
   readonly copyAt?: string;
   /** The client address of the node that relayed the status, if `client` is unreachable. */
   readonly relayedBy?: string | undefined;
+  /** True if the node did not respond through a peer either, so the connections that peers report are stale. */
+  readonly hasRelayFailed?: boolean;
 }
 
 /** The `error` of a node that does not respond before the timeout. */

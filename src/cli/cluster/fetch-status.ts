@@ -140,6 +140,8 @@ export async function fetchFullClusterReport(
  * Adds the status of members that are reachable only through another node, as with a port-forward, or at
  * their last known address, as across a partition. A member that is one of the given endpoints, or that
  * rejected the request, stays a failure because applications would get the same error.
+ *
+ * The relayed request also verifies the peer's connection, which outlasts a dead host by a few seconds.
  */
 export async function withIndirectStatuses(
   connection: ConnectionSettings,
@@ -149,7 +151,6 @@ export async function withIndirectStatuses(
   const relayFor = (node: NodeReport): string | undefined => {
     const hasResponded = node.status !== null || node.isRunning === true || node.isUntrusted === true;
     if (hasResponded || node.otherClusterId !== undefined) return undefined;
-    if (listEndpoints(connection).includes(node.client)) return undefined;
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
   const lastAddressOf = (node: NodeReport): string | undefined => {
@@ -166,7 +167,11 @@ export async function withIndirectStatuses(
     const client = lastAddressOf(node) ?? node.client;
     if (node.status === null && relayedBy === undefined && client === node.client) return node;
     const result = await fetchNodeStatus(connection, relayedBy ?? client, timeoutMs, { relayTo: node.id });
-    if (result.status === null) return node;
+    if (result.status === null) {
+      const isSilent = result.error === NO_RESPONSE || result.rejection?.code === 'UNAVAILABLE';
+      return relayedBy !== undefined && isSilent ? { ...node, hasRelayFailed: true } : node;
+    }
+    if (relayedBy !== undefined && listEndpoints(connection).includes(node.client)) return node;
     // A node of another cluster may have taken over the last known address.
     const isOwn = report.nodes.some(({ status }) => status?.clusterId === result.status?.clusterId);
     return isOwn || client === node.client ? { ...node, ...result, client, relayedBy } : node;
