@@ -26,7 +26,12 @@ import {
   toHealthCheckInput,
 } from './health-check-input.ts';
 import { checkImport } from './import.ts';
-import { checkLinks, partitionHeadline, suppressPartitionSymptoms } from './links.ts';
+import {
+  checkLinks,
+  findSettledPartition,
+  type NetworkPartition,
+  suppressPartitionSymptoms,
+} from './links.ts';
 import { checkLostWrites } from './lost-writes.ts';
 import {
   checkDivergedHistories,
@@ -36,6 +41,7 @@ import {
   checkStateIntegrity,
   checkUnreachableNodes,
 } from './members.ts';
+import { mergeFindings } from './merge-findings.ts';
 import { checkRestartReadiness } from './next-start.ts';
 import { checkRecentIncidents } from './recent-incidents.ts';
 import { checkDuplicateNodes, checkRejectedNodes, suppressRejectionSymptoms } from './rejections.ts';
@@ -55,8 +61,8 @@ export interface ClusterHealth extends Pick<HealthCheckInput, 'leader' | 'size' 
   readonly failureTolerance: number | null;
   /** Empty if no member has a zone, or if the nodes are not exactly one cluster. */
   readonly zones: readonly ZoneHealth[];
-  /** A headline with the sides of a network partition and which has quorum; null if there is no partition. */
-  readonly partition: string | null;
+  /** The current network partition; null if there is none. */
+  readonly partition: NetworkPartition | null;
 }
 
 const CHECKS: readonly ((facts: HealthCheckInput) => readonly Finding[])[] = [
@@ -101,14 +107,15 @@ const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set([
 export function diagnose(report: ClusterReport): ClusterHealth {
   const facts = toHealthCheckInput(report);
   const { leader, size, needed } = facts;
-  const findings = sortBySeverity([...runChecks(facts), ...checkLostWrites(facts)]);
+  // Lost writes are not merged, because each directory needs its own export command.
+  const findings = sortBySeverity([...mergeFindings(facts, runChecks(facts)), ...checkLostWrites(facts)]);
   const failedChecks = findings.filter((finding) => failsStatusCheck(finding, report));
   const available = availableVoters(facts).length;
   const failureTolerance =
     leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
   const isOneCluster = !findings.some(({ cause }) => NOT_ONE_CLUSTER.has(cause));
   const zones = isOneCluster ? describeZones(facts) : [];
-  const partition = isOneCluster ? partitionHeadline(facts) : null;
+  const partition = isOneCluster ? findSettledPartition(facts) : null;
   return { findings, failedChecks, leader, size, needed, available, failureTolerance, zones, partition };
 }
 

@@ -356,3 +356,8 @@ export function sortBySeverity(findings: readonly Finding[]): readonly Finding[]
 export function needsAction({ cause }: Pick<Finding, 'cause'>): boolean {
   return FINDING_CAUSES[cause].level !== 'note';
 }
+
+/** Whether an operator has to act on the present state, rather than on a past incident or a future risk. */
+export function isCurrentProblem({ cause }: Finding): boolean {
+  return needsAction({ cause }) && FINDING_CAUSES[cause].about === undefined;
+}

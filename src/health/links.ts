@@ -86,13 +86,15 @@ function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
   return [...group].toSorted();
 }
 
-interface NetworkPartition {
+export interface NetworkPartition {
   /**
    * Two or more groups of running nodes. The first has quorum; failing that, the leader or the most nodes.
    */
   readonly sides: readonly (readonly string[])[];
-  /** A clause that says which side has quorum. */
-  readonly quorum: string;
+  /** Whether the first side has quorum. */
+  readonly hasQuorum: boolean;
+  /** The nodes on the sides without quorum. */
+  readonly isolated: readonly string[];
 }
 
 /** Returns null unless nodes on different sides respond, because a silent node may be dead. */
@@ -114,31 +116,31 @@ function findPartition(facts: HealthCheckInput): NetworkPartition | null {
   const sides = [...groups.values()].toSorted((a, b) => rank(b) - rank(a) || b.length - a.length);
   const [main] = sides;
   if (main === undefined) return null;
-  return { sides, quorum: `${hasQuorum(main) ? formatSides([main]) : 'no reachable side'} has quorum` };
+  return { sides, hasQuorum: hasQuorum(main), isolated: sides.filter((side) => !hasQuorum(side)).flat() };
 }
 
-function formatSides(sides: NetworkPartition['sides']): string {
+export function formatSides(sides: NetworkPartition['sides']): string {
   return sides.map((side) => `(${side.join(', ')})`).join(' and ');
 }
 
 function describePartition(facts: HealthCheckInput): readonly Finding[] {
   const partition = findPartition(facts);
   if (partition === null) return [];
-  const { sides, quorum } = partition;
+  const { sides, hasQuorum } = partition;
   const nodes = sides.slice(1).flat();
-  const what = `network partition: ${formatSides(sides)} are running but cannot reach each other, and ${quorum}: ${NETWORK_ADVICE}`;
+  const what = `network partition: ${formatSides(sides)} are running but cannot reach each other, and ${hasQuorum ? 'the first' : 'no reachable'} side has quorum: ${NETWORK_ADVICE}`;
   const command = probePeerCommand(facts, nodes[0] ?? '', sides[0]?.[0] ?? '');
   return [{ cause: 'network-partition', nodes, what, command }];
 }
 
-/** Returns the headline of the console during a partition; otherwise null. */
-export function partitionHeadline(facts: HealthCheckInput): string | null {
+/** Returns the partition once it has lasted longer than a restarted node needs to reconnect; otherwise null. */
+export function findSettledPartition(facts: HealthCheckInput): NetworkPartition | null {
   const partition = findPartition(facts);
   const isSettled = (id: string): boolean =>
     id === facts.leader ||
     facts.responding.some((node) => node.id === id && node.status.leaderlessMs >= RECONNECT_GRACE_MS);
   if (partition === null || partition.sides.filter((side) => side.some(isSettled)).length < 2) return null;
-  return `Network partition between ${formatSides(partition.sides)}: ${partition.quorum}`;
+  return partition;
 }
 
 function describeMissingLinks(

@@ -87,7 +87,8 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
-    const what = `${id} is not reachable from this client${at} (${error}), but it is ${id === facts.leader ? 'the leader' : 'running'} and is connected to ${linkedBy.join(', ')}`;
+    // Peers report a connection to a dead host until its heartbeats time out.
+    const what = `${id} is not reachable from this client${at} (${error}), but was ${id === facts.leader ? 'the leader and ' : ''}connected to ${linkedBy.join(', ')} within the last few seconds`;
     return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that
@@ -113,12 +114,23 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
     const what = `${id} is not responding${at}: the process is paused or hung, or the host is down or partitioned. Resume it (SIGCONT, or unpause its container), or restart it`;
     return { cause: 'node-unresponsive', nodes, what, command: null };
   }
+  return describeDownNodes(facts, nodes);
+}
+
+/** Returns one finding for nodes that neither the observer nor any other node can reach. */
+export function describeDownNodes(facts: HealthCheckInput, nodes: readonly string[]): Finding {
+  const tried = facts.unreachable.filter(
+    ({ id, client, error }) => nodes.includes(id) && client !== '' && error !== null,
+  );
+  // Consecutive addresses with the same error show it only once, after the last of them.
+  const failures = tried.map(({ client, error }, index) =>
+    tried[index + 1]?.error === error ? client : `${client} (${error})`,
+  );
+  const [verb, pronoun, subject] = nodes.length === 1 ? ['is', 'it', 'it'] : ['are', 'them', 'a node'];
   const why =
-    client === '' || error === null
-      ? 'no node is connected to it'
-      : `failed to connect to ${client} (${error})`;
-  const what = `${id} is not reachable: ${why}. If it has stopped, restart it with the same settings and data. If it exits again, check its log`;
-  return { cause: 'node-down', nodes, what, command: startNodeCommand(facts, id) };
+    tried.length === 0 ? `no node is connected to ${pronoun}` : `failed to connect to ${failures.join(', ')}`;
+  const what = `${nodes.join(', ')} ${verb} not reachable: ${why}. If ${subject} has stopped, restart it with the same settings and data. If it exits again, check its log`;
+  return { cause: 'node-down', nodes, what, command: startNodeCommand(facts, nodes) };
 }
 
 /**

@@ -9,10 +9,10 @@ import type { HealthCheckInput } from './health-check-input.ts';
 /** The name of the cluster that `quorate demo` starts. */
 export const DEMO_CLUSTER_NAME = 'demo';
 
-/** Returns the command that starts node `id`, which is known only for the demo. */
-export function startNodeCommand({ responding }: HealthCheckInput, id: string): string | null {
+/** Returns the command that starts the nodes, which is known only for the demo. */
+export function startNodeCommand({ responding }: HealthCheckInput, ids: readonly string[]): string | null {
   const isDemo = responding[0]?.status.cluster === DEMO_CLUSTER_NAME;
-  return isDemo ? `restart ${id}   # in the quorate demo shell, if it was started there` : null;
+  return isDemo ? `restart ${ids.join(' ')}   # in the quorate demo shell, if it was started there` : null;
 }
 
 const HOST_COMMENT = '   # run on ';

@@ -177,7 +177,7 @@ function checkZoneState(facts: HealthCheckInput, { zone, nodes, state }: ZoneHea
   // The finding about a single node says it all.
   if (state === 'up' || nodes.length === 1) return [];
   const what = `zone ${zone} is down or unreachable: none of ${nodes.join(', ')} is responding or connected. Restart them, or fix the network`;
-  return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
+  return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, nodes) }];
 }
 
 function checkVotersMatchPlacement(

@@ -2,7 +2,7 @@
 
 import { describeSplitBrain } from '../../health/cluster-identity.ts';
 import { type ClusterHealth, diagnose } from '../../health/diagnose.ts';
-import { FINDING_CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
+import { FINDING_CAUSES, type Finding, isCurrentProblem, needsAction } from '../../health/finding-causes.ts';
 import { type ClusterReport, currentVoters, statusesOf, votersLabel } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
@@ -37,7 +37,7 @@ export async function pollUntilFindingsStable(
     const isPersistent = findings.every(
       (finding) => !needsAction(finding) || before.has(findingKey(finding)),
     );
-    const isConfirmed = isPersistent && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
+    const isConfirmed = isPersistent && (areVotersPastStartup(report) || !findings.some(isCurrentProblem));
     // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
     if (isConfirmed || !findings.some(needsAction) || polls === MAX_POLLS) {
       return { report, leader, zones, findings };
@@ -45,10 +45,6 @@ export async function pollUntilFindingsStable(
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
   }
-}
-
-function mayComeFromStartup({ cause }: Finding): boolean {
-  return needsAction({ cause }) && FINDING_CAUSES[cause].about === undefined;
 }
 
 function areVotersPastStartup(report: ClusterReport): boolean {

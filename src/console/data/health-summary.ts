@@ -7,13 +7,14 @@ import {
   type FindingCause,
   type Severity,
 } from '../../health/finding-causes.ts';
+import { formatSides, type NetworkPartition } from '../../health/links.ts';
 import { votersLabel } from '../../health/report.ts';
 import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
 
 export interface HealthSummary
-  extends Pick<ClusterHealth, 'findings' | 'leader' | 'failureTolerance' | 'zones'> {
+  extends Pick<ClusterHealth, 'findings' | 'leader' | 'failureTolerance' | 'zones' | 'partition'> {
   readonly tone: StatusTone;
   readonly headline: string;
   readonly term: number;
@@ -42,6 +43,7 @@ export function summarizeHealth({
     const nothing = {
       findings: [],
       zones: [],
+      partition: null,
       leader: null,
       failureTolerance: null,
       term,
@@ -51,13 +53,23 @@ export function summarizeHealth({
     return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
   }
   const health = diagnose(report);
-  const { findings, zones, leader, failureTolerance } = health;
+  const { findings, zones, partition, leader, failureTolerance } = health;
   const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersLabel(report));
   // A node that was partitioned or restarted has learned of the leader late, so the longest time is the true
   // one.
   const uptimes = nodes.map(({ status }) => (status?.term === term ? status.leaderUptimeMs : -1));
   const leaderUptimeMs = uptimes.some((ms) => ms >= 0) ? Math.max(...uptimes) : null;
-  return { findings, zones, leader, failureTolerance, term, leaderUptimeMs, tone: toneOf(health), headline };
+  return {
+    findings,
+    zones,
+    partition,
+    leader,
+    failureTolerance,
+    term,
+    leaderUptimeMs,
+    tone: toneOf(health),
+    headline,
+  };
 }
 
 /**
@@ -69,6 +81,27 @@ function toneOf({ findings: [worst], size, needed, failureTolerance }: ClusterHe
   return tone === 'good' && (failureTolerance === 0 || failureTolerance !== size - needed) ? 'warn' : tone;
 }
 
+/** Returns why a cluster that has quorum does not accept writes, or null if it does. */
+function writeOutageOf({ findings, leader, failureTolerance, partition }: ClusterHealth): string | null {
+  const causes = new Set(findings.map(({ cause }) => cause));
+  if (failureTolerance === null || partition?.isolated.includes(leader ?? '') === true) {
+    return 'Unavailable: leader election in progress';
+  }
+  if (causes.has('writes-stalled')) return 'Writes stalled: the leader cannot commit';
+  if (causes.has('memory-full')) return 'Writes rejected: memory pressure (reads available)';
+  if (causes.has('disk-full')) return 'Writes rejected: low disk space (reads available)';
+  if (causes.has('importing')) return 'Unavailable: import incomplete';
+  return null;
+}
+
+function partitionHeadline(health: ClusterHealth, { sides, hasQuorum, isolated }: NetworkPartition): string {
+  if (!hasQuorum) {
+    return `Network partition between ${formatSides(sides)}. No reachable side can accept writes`;
+  }
+  const writes = writeOutageOf(health) ?? 'Writes continue';
+  return `Network partition: ${isolated.join(', ')} ${isolated.length === 1 ? 'is' : 'are'} isolated. ${writes}`;
+}
+
 function headlineOf(health: ClusterHealth, voters: string): string {
   const { findings, size, needed, available, failureTolerance } = health;
   const found = (cause: FindingCause): Finding | undefined =>
@@ -77,12 +110,10 @@ function headlineOf(health: ClusterHealth, voters: string): string {
   if (found('peer-mismatch')) return 'Not bootstrapped: the peer lists differ';
   if (waiting !== undefined) return `Not bootstrapped: ${waiting} of ${size} nodes waiting for quorate init`;
   if (found('history-forked')) return 'Node histories have diverged';
-  if (health.partition !== null) return health.partition;
+  if (health.partition !== null) return partitionHeadline(health, health.partition);
   if (found('no-quorum')) return `No quorum: ${available} of ${size} ${voters} available, ${needed} required`;
-  if (failureTolerance === null) return 'Unavailable: leader election in progress';
-  if (found('writes-stalled')) return 'Writes stalled: the leader cannot commit';
-  if (found('memory-full')) return 'Writes rejected: memory pressure (reads available)';
-  if (found('disk-full')) return 'Writes rejected: low disk space (reads available)';
+  const outage = writeOutageOf(health);
+  if (outage !== null) return outage;
   if (size === 1) return 'Single node: no fault tolerance';
   // Without fault tolerance, any available voter beyond the quorum is not replicating, so it is not counted.
   if (failureTolerance === 0) {

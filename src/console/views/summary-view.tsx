@@ -1,6 +1,11 @@
 import type { VNode } from 'preact';
 
-import { FINDING_CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
+import {
+  FINDING_CAUSES,
+  type Finding,
+  isCurrentProblem,
+  type Severity,
+} from '../../health/finding-causes.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import { formatDuration, formatRate } from '../data/format.ts';
 import type { HealthSummary, StatusTone } from '../data/health-summary.ts';
@@ -51,8 +56,13 @@ export function SummaryView({ summary, members, errorsPerSecond }: SummaryProps)
   );
 }
 
-function nodeBadge({ id, role, condition }: MemberView, { leader, findings }: HealthSummary): VNode {
-  const isTroubled = findings.some((finding) => finding.nodes.includes(id) && needsAction(finding));
+/** Shows the node's current state. Past incidents and future risks appear only in the list of findings. */
+function nodeBadge(
+  { id, role, condition }: MemberView,
+  { leader, findings, partition }: HealthSummary,
+): VNode {
+  if (partition?.isolated.includes(id) === true) return <li class="isolated">{id}</li>;
+  const isTroubled = findings.some((finding) => finding.nodes.includes(id) && isCurrentProblem(finding));
   const isWorse = condition === 'responding' && isTroubled;
   // Draw non-voting members in a pale color, by reusing the CSS class `unknown`.
   const state = role === 'voter' || (role === 'replica' && condition === 'down') ? condition : 'unknown';

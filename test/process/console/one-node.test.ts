@@ -135,12 +135,14 @@ test('a page whose node is partitioned shows both sides, and acts on the side of
   await waitForText(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
   const majority = cluster.nodes.flatMap(({ id }) => (id === home.id ? [] : id)).join(', ');
-  const headline = `Network partition between (${majority}) and (${home.id}): (${majority}) has quorum`;
+  const headline = `Network partition: ${home.id} is isolated. Writes continue`;
   await waitForText(page, headline, '.headline');
   // A new page and a command know only this node, and must still find the other side.
   await page.reload();
   await waitForText(page, headline, '.headline');
-  expect((await quorate(['status', '--endpoints', home.client])).err).toContain(`(${majority}) has quorum`);
+  expect((await quorate(['status', '--endpoints', home.client])).err).toContain(
+    `(${majority}) and (${home.id}) are running but cannot reach each other, and the first side has quorum`,
+  );
   await waitForText(page, 'Partition', '.partition');
   await waitForText(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);

@@ -44,6 +44,7 @@ have no usable data. An unresponsive node may still have its data.
 The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, 0 if there are only notes, and 5 if no node responds.
 \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
+A problem that several nodes share is one finding, and \`nodes\` lists all of them.
 
 \`quorate status\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
 disappear within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes

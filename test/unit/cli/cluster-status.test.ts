@@ -195,7 +195,7 @@ describe('the status of a cluster', () => {
     const lonely = heard(['n2'], [], null);
     expect(writeRejectionReason(lonely)).toMatch(/^there is no leader/u);
     expect(unhealthyReason(lonely)).toMatch(
-      /^there is no leader.*; n1 is not reachable.*; n3 is not reachable/u,
+      /^there is no leader.*; n1 is not reachable.*The same applies to n3/u,
     );
   });
 

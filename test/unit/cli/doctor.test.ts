@@ -103,12 +103,12 @@ const FILLED = { lowMemoryMembers: ['n2'], heap: { liveBytes: 200 * MIB, limitBy
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
-    ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-down n2', 'node-down n3'], {}],
+    ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-down n2 n3'], {}],
     ['empty nodes', all(EMPTY), ['not-bootstrapped n1 n2 n3'], {}],
     [
       'empty nodes beside a member',
       { ...all(EMPTY), n3: { ...withoutLinksTo('n1', 'n2'), leader: null } },
-      ['no-quorum n1 n2', 'node-repairing n1', 'node-repairing n2'],
+      ['no-quorum n1 n2', 'node-repairing n1 n2'],
       {},
     ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
@@ -178,7 +178,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'full disks out of our reach',
       { n1: { lowDiskMembers: ['n2', 'n3'], rejectsGrowth: true }, n2: GONE, n3: GONE },
-      ['disk-full n2 n3', 'node-unreachable n2', 'node-unreachable n3'],
+      ['disk-full n2 n3', 'node-unreachable n2 n3'],
       {},
     ],
     [
@@ -311,12 +311,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['a missing link', { n2: withoutLinksTo('n3'), n3: withoutLinksTo('n2') }, ['link-missing n2 n3'], {}],
     ['a link one way', { n3: withoutLinksTo('n2') }, ['link-one-way n2 n3'], { n3: withoutLinksTo() }],
     ['a slow disk', { n2: recent(75, 0) }, ['disk-slow n2'], { n2: recent(74, 0) }],
-    [
-      'slow disks',
-      all(recent(150, 0)),
-      ['disk-slow n1', 'disk-slow n2', 'disk-slow n3'],
-      all(recent(149, 0)),
-    ],
+    ['slow disks', all(recent(150, 0)), ['disk-slow n1 n2 n3'], all(recent(149, 0))],
     [
       'a disk slower than others',
       { n1: recent(30, 0), n2: recent(30, 0), n3: recent(90, 0) },
@@ -525,7 +520,7 @@ describe('the doctor reports no failure for learners, leaving nodes and removed 
     [
       'two of four, with two learners',
       leader({ n1: 'voter', n2: 'voter', n3: 'learner', n4: 'learner' }),
-      ['two-nodes', 'node-joining n3', 'node-joining n4'],
+      ['two-nodes', 'node-joining n3 n4'],
     ],
   ])('%s', (_, changes, causes) => {
     expect(causesIn(changes, ids)).toEqual(causes);
@@ -660,7 +655,7 @@ describe('the output of the doctor', () => {
   test('says of a leader that only the other nodes reach that it leads', async () => {
     expect(await printed('table', { n1: GONE })).toBe(
       '2 of 3 nodes responding, leader n1 (unreachable from this host): no problems.\n' +
-        'note      n1 is not reachable from this client at 10.0.0.1:7400 (ECONNREFUSED), but it is the leader and is connected to n2, n3\n' +
+        'note      n1 is not reachable from this client at 10.0.0.1:7400 (ECONNREFUSED), but was the leader and connected to n2, n3 within the last few seconds\n' +
         '          nc -vz 10.0.0.1 7400\n',
     );
   });

@@ -48,14 +48,14 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1', 'n3']), null),
     'bad',
     'No quorum: 1 of 3 nodes available, 2 required',
-    ['no quorum', 'n1 is not reachable', 'n3 is not reachable'],
+    ['no quorum', 'n1, n3 are not reachable'],
   ],
   [
     'everybody is silent',
     clusterOf(null, null, null),
     'bad',
     'No nodes are reachable',
-    ['no quorum', 'n1', 'n2', 'n3'],
+    ['no quorum', 'n1, n2, n3 are not reachable'],
   ],
   [
     'a node recovers',

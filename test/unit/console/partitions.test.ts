@@ -24,10 +24,10 @@ function headlineOf(all: string, layout: string, leaderlessMs = 5_000): string {
 }
 
 test.each([
-  ['abc', 'a|bc', 'Network partition between (b, c) and (a): (b, c) has quorum'],
-  ['abc', 'a|b|c', 'Network partition between (a) and (b) and (c): no reachable side has quorum'],
-  ['abcde', 'ab|cde', 'Network partition between (c, d, e) and (a, b): (c, d, e) has quorum'],
-  ['abcde', 'ab|cd', 'Network partition between (a, b) and (c, d): no reachable side has quorum'],
+  ['abc', 'a|bc', 'Network partition: a is isolated. Writes continue'],
+  ['abc', 'a|b|c', 'Network partition between (a) and (b) and (c). No reachable side can accept writes'],
+  ['abcde', 'ab|cde', 'Network partition: a, b are isolated. Writes continue'],
+  ['abcde', 'ab|cd', 'Network partition between (a, b) and (c, d). No reachable side can accept writes'],
   ['abc', 'ab', 'Degraded: 2 of 3 nodes available'],
   ['abc', 'a', 'No quorum: 1 of 3 nodes available, 2 required'],
 ])('nodes %s that run as %s have the headline "%s"', (all, layout, headline) => {

@@ -8,7 +8,9 @@ import {
   formatMilliseconds,
   roundUpToAxisLimit,
 } from '../../../src/console/data/format.ts';
+import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
+import { SummaryView } from '../../../src/console/views/summary-view.tsx';
 import { buildTimeline, timeAxisMinutes } from '../../../src/console/views/timeline-view.tsx';
 import { clusterOf, reportOf } from './reports.ts';
 
@@ -17,6 +19,40 @@ function textOf(tree: ComponentChildren): string {
     .map((node) => (typeof node === 'object' ? textOf(node.props.children) : node))
     .join(' ');
 }
+
+function badgesOf(tree: ComponentChildren): readonly unknown[] {
+  return toChildArray(tree).flatMap((node) => {
+    if (typeof node !== 'object') return [];
+    return node.type === 'li' && 'class' in node.props ? [node.props.class] : badgesOf(node.props.children);
+  });
+}
+
+test('during a partition, badges mark the isolated node and ignore earlier crashes', () => {
+  const incidents = [{ kind: 'crash' as const, peer: null, count: 3, longestMs: 0, lastMsAgo: 5_000 }];
+  const cluster = clusterOf(
+    reportOf('n1', { incidents }, ['n3']),
+    reportOf('n2', { incidents }, ['n3']),
+    reportOf('n3', { incidents, leader: null, leaderlessMs: 5_000 }, ['n1', 'n2']),
+  );
+  const view = SummaryView({
+    summary: summarizeHealth(cluster),
+    members: cluster.members,
+    errorsPerSecond: 0,
+  });
+  expect(badgesOf(view)).toEqual(['leader', 'responding', 'isolated']);
+});
+
+test('the headline does not say that writes continue while the only leader is isolated', () => {
+  const leaderless = { leader: null, leaderlessMs: 5_000 };
+  const cluster = clusterOf(
+    reportOf('n1', {}, ['n2', 'n3']),
+    reportOf('n2', leaderless, ['n1']),
+    reportOf('n3', leaderless, ['n1']),
+  );
+  expect(summarizeHealth(cluster).headline).toBe(
+    'Network partition: n1 is isolated. Unavailable: leader election in progress',
+  );
+});
 
 test('a stopped node is shown as such, without its old figures', () => {
   const { members, report: cluster } = clusterOf(
