@@ -11,6 +11,8 @@ export const WIPE_WINDOW_MS = 24 * 60 * 60_000;
  * incident.
  */
 export const INCIDENT_THRESHOLD_MS = 500;
+/** Pauses of cluster time add up, and are recorded as an incident once they reach this length. */
+export const TIME_PAUSE_INCIDENT_MS = 1_000;
 
 export const incidentsSchema = fields({
   /**
@@ -23,6 +25,7 @@ export const incidentsSchema = fields({
    * - `reconnect`: a new connection to a process that was connected before.
    * - `repair`: this node found corrupt or missing data.
    * - `wipe`: another member restarted with an empty data directory.
+   * - `cluster-time-pause`: cluster time paused for another second or more, while leases or TTLs existed.
    *
    * These kinds are counted at most once per second:
    *
@@ -34,6 +37,7 @@ export const incidentsSchema = fields({
    *   late.
    * - `overload`: requests were rejected with `OVERLOADED`.
    * - `port-full`: the client port rejected or closed connections.
+   * - `lease-grace`: a grace period kept an overdue lease alive. The duration is how overdue it was.
    */
   kind: oneOf(
     'failover',
@@ -50,6 +54,8 @@ export const incidentsSchema = fields({
     'late-heartbeats',
     'overload',
     'port-full',
+    'cluster-time-pause',
+    'lease-grace',
   ),
   /** The ID of the other node involved, or of the leader that was lost; null if there is none. */
   peer: v.nullable(v.string()),

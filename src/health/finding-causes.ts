@@ -291,6 +291,11 @@ const TABLE = {
     about: 'past',
     meaning: 'A node detected and repaired corrupt or missing data.',
   },
+  'expiry-delayed': {
+    level: 'note',
+    about: 'past',
+    meaning: 'A grace period or an outage has delayed the expiry of leases.',
+  },
   'transfers-frequent': { level: 'note', about: 'past', meaning: 'Leadership was transferred frequently.' },
   'token-expiring': {
     level: 'note',

@@ -4,6 +4,7 @@ import {
   INCIDENT_WINDOW_MS,
   type IncidentKind,
   type Incidents,
+  TIME_PAUSE_INCIDENT_MS,
 } from '../admin/incidents.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
@@ -46,6 +47,7 @@ export function checkRecentIncidents(
     ...checkRestarts(select),
     ...checkElections(select),
     ...checkCommitTimes(select),
+    ...checkExpiryDelays(select),
     ...pauses,
     ...syncs,
     ...checkReconnects(unexplainedBy(pauses)),
@@ -90,6 +92,24 @@ function checkCommitTimes(select: Select): readonly Finding[] {
   if (sumOf(slow) < threshold('slowSeconds')) return [];
   const what = `commits were slow for ${sumOf(slow)} s ${period(slow)}: the leader waited up to ${longest(slow)} for a quorum. If no disk or process problem is reported, check for packet loss or insufficient bandwidth between the voters`;
   return [{ cause: 'commits-slow', nodes: [], what, command: null }];
+}
+
+function checkExpiryDelays(select: Select): readonly Finding[] {
+  const reasons: string[] = [];
+  const grace = select('lease-grace');
+  if (longestMsOf(grace) >= threshold('expiryDelayMs')) {
+    reasons.push(
+      `lease expiry was delayed by up to ${longest(grace)} ${period(grace)}: the leader gave clients a grace period to reconnect after a restart or leader change`,
+    );
+  }
+  const pauses = select('cluster-time-pause');
+  const pausedMs = longestMsOf(pauses) + (sumOf(pauses) - 1) * TIME_PAUSE_INCIDENT_MS;
+  if (pausedMs >= threshold('expiryDelayMs')) {
+    reasons.push(
+      `leases, TTLs and job delays were paused for at least ${formatDuration(pausedMs)} ${period(pauses)}: the cluster had no leader, or its leader could not commit`,
+    );
+  }
+  return reasons.map((what) => ({ cause: 'expiry-delayed', nodes: [], what, command: null }));
 }
 
 function checkPauses(select: Select): readonly Finding[] {
@@ -182,7 +202,11 @@ function times(count: number): string {
 }
 
 function longest(all: readonly Counted[]): string {
-  return formatDuration(Math.max(...all.map(({ longestMs }) => longestMs ?? 0)));
+  return formatDuration(longestMsOf(all));
+}
+
+function longestMsOf(all: readonly Counted[]): number {
+  return Math.max(0, ...all.map(({ longestMs }) => longestMs ?? 0));
 }
 
 function period(all: readonly Counted[]): string {

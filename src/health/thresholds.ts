@@ -105,6 +105,12 @@ const THRESHOLDS = {
     unit: 'leader changes in 15 min',
     why: 'Allows for a rolling restart of five nodes.',
   },
+  expiryDelayMs: {
+    what: 'delayed expiry',
+    value: 3_000,
+    unit: 'ms',
+    why: 'An ordinary failover delays expiry by less than a second.',
+  },
   slowSeconds: {
     what: 'recurring slow commits, slow round trips or overload',
     value: 5,

@@ -319,6 +319,11 @@ export class StateMachine {
     return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs, this.earliestKeyDeadlineMs);
   }
 
+  /** The earliest deadline of a lease; Infinity if there is none. It is exact just after `leasesDue`. */
+  get earliestLeaseDeadlineMs(): number {
+    return this.#state.tables.leases.earliestDeadlineMs;
+  }
+
   /** The cluster time from which the leader proposes a `keyExpire`; Infinity if no key has a deadline. */
   get earliestKeyDeadlineMs(): number {
     return this.#state.tables.records.expiring.earliestMs;

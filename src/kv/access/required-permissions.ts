@@ -25,7 +25,7 @@ export type AccessPermission =
 
 const ALL: readonly AccessPermission[] = [{ permission: 'all' }];
 const OBSERVE: readonly AccessPermission[] = [{ permission: 'observe' }];
-const SOME_WRITE: readonly AccessPermission[] = [{ permission: 'someWrite' }];
+export const SOME_WRITE: readonly AccessPermission[] = [{ permission: 'someWrite' }];
 const NOTHING: readonly AccessPermission[] = [];
 
 const REQUIRED_PERMISSIONS: Readonly<

@@ -42,8 +42,8 @@ import { GracefulShutdown } from './graceful-shutdown.ts';
 import { AccessReconciler } from './leader/access-reconciler.ts';
 import { AutoCompactor } from './leader/auto-compactor.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
-import { Expirer } from './leader/expirer.ts';
-import { FleetGrace } from './leader/fleet-grace.ts';
+import { Expirer, MAX_LEASE_EXPIRY_ITEMS } from './leader/expirer.ts';
+import { FleetGrace, MIN_FLEET_SIZE } from './leader/fleet-grace.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
 import { TransferRequests } from './leader/transfer-requests.ts';
@@ -118,17 +118,14 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
-    // The number of connections omits clients that are disconnected at present. The number of sessions
-    // includes them, because each SDK client that writes has a session.
-    const countClients = (): number =>
-      machine.leaseCount === 0 ? 0 : Math.max(machine.sessionCount, this.clients.connectionCount);
-    this.#grace = new FleetGrace(countClients, now);
+    this.#grace = new FleetGrace((timeMs) => this.#countClients(timeMs), now);
     this.#outages = new OutageTracker(
       {
         raft,
         machine,
         clock: this.#clock,
-        grace: this.#grace,
+        meters: this.#meters,
+        isReplaying: () => this.isReplaying,
         maxElectionTimeoutMs: options.maxElectionTimeoutMs,
       },
       now,
@@ -190,7 +187,7 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
-      onReconnected: (at) => this.#grace.onClientReconnected(this.clients.connectionCount, at),
+      onReconnected: (at) => this.#grace.onClientReconnected(this.clients.writerCount, at),
       clusterTimeMs: () => raft.clusterTimeMs,
       timers,
       options: {
@@ -240,6 +237,8 @@ export class NodeLoop {
       clock: this.#clock,
       timers,
       propose: (...own) => this.#writes.proposeInternal(...own),
+      grace: this.#grace,
+      meters: this.#meters,
       hasPeers: () => membersOf(raft.membership).length > 1,
     });
     this.#accessReconciler = new AccessReconciler(
@@ -348,7 +347,7 @@ export class NodeLoop {
       case 'responseMemoryFreed':
         return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
-        this.#grace.onNodeStarted(now);
+        this.#grace.openReconnectWindow(now);
         this.#view.linkUp(event.peer);
         this.#stability.linkUp(event.peer, now);
         if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
@@ -407,7 +406,6 @@ export class NodeLoop {
     const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
-    if (this.isReplaying) this.#grace.onReplaying(now);
     // Update cluster time first, because the heartbeats, entries and expiry checks of this turn use it.
     this.#outages.excludeStall(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
@@ -417,6 +415,9 @@ export class NodeLoop {
     // ones.
     if (this.#applier.isBehind) {
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
+    }
+    if (this.#view.isLeader && this.applied.term === this.#view.term && !this.#machine.isUnfinished) {
+      this.#grace.startIfRequested(this.#clock.stamp(now));
     }
     this.timers.runDue(now, pausedMs);
     this.#drainRaft(now);
@@ -430,6 +431,18 @@ export class NodeLoop {
     this.#tap?.turned();
     const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
     return isBusy ? now : Math.max(now, this.timers.nextAt);
+  }
+
+  /**
+   * Estimates how many clients need to renew leases. The connections omit disconnected clients. The sessions
+   * include them, because each SDK client that writes has one. A disconnected etcd client has neither, but
+   * leaves an overdue lease.
+   */
+  #countClients(clusterTimeMs: Millis): number {
+    const machine = this.#machine;
+    if (machine.leaseCount === 0) return 0;
+    const count = Math.max(machine.sessionCount, this.clients.writerCount);
+    return count >= MIN_FLEET_SIZE ? count : machine.leasesDue(clusterTimeMs, MAX_LEASE_EXPIRY_ITEMS).length;
   }
 
   /**
@@ -493,6 +506,7 @@ export class NodeLoop {
     if (leadership.leader !== null && leadership.leader !== this.#view.leader) {
       this.#meters.recordLeaderChange();
     }
+    if (leadership.role === 'leader') this.#meters.recordClusterTimePause(this.#view.leaderlessMs(now));
     this.#view.update(leadership, now);
     this.#transfers.leadershipChanged(now);
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();

@@ -42,6 +42,18 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     help: 'Leader changes seen by this node. If they are frequent, check the network and disks.',
     value: ({ meters }) => meters.leaderChanges,
   },
+  {
+    name: 'quorate_cluster_time_paused_seconds_total',
+    type: 'counter',
+    help: 'Time that did not count toward TTLs, while this node led or awaited its election. Sum it over all nodes.',
+    value: ({ meters }) => meters.clusterTimePausedMs / 1_000,
+  },
+  {
+    name: 'quorate_lease_overdue_seconds',
+    type: 'gauge',
+    help: 'Cluster time since the deadline of the most overdue lease; 0 on followers. It grows during a grace period.',
+    value: ({ meters }) => (meters.overdueLease?.overdueMs ?? 0) / 1_000,
+  },
   gauge(
     'quorate_election_timeout_multiplier',
     'Factor by which election timeouts are extended. Values above 1 indicate packet loss or an overloaded host.',

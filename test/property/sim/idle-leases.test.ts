@@ -156,7 +156,7 @@ test.each([1, 2, 3])(
   },
 );
 
-// Guarantees: LEASE-4
+// Guarantees: LEASE-3
 test('a restart of all nodes adds at most ten seconds to a lease', async () => {
   const cluster = new QuietCluster(1, 3);
   const leader = await cluster.elected();

@@ -82,8 +82,8 @@ function rejects(code: string): Change {
   return { rejectedPeers: [{ peer: 'n3', code, message: 'the reason' }] };
 }
 
-function counted(kind: string, count: number, peer: string | null = null): Change {
-  return { incidents: [{ kind, peer, count, longestMs: 900, lastMsAgo: 5_000 }] };
+function counted(kind: string, count: number, peer: string | null = null, longestMs = 900): Change {
+  return { incidents: [{ kind, peer, count, longestMs, lastMsAgo: 5_000 }] };
 }
 
 /** The commands that change nothing and need no editing, however a node is run. */
@@ -253,6 +253,18 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       { n2: counted('leader-change', 5) },
     ],
     ['slow commits', { n2: counted('slow-commit', 5) }, ['commits-slow'], { n2: counted('slow-commit', 4) }],
+    [
+      'leases that a grace period kept alive',
+      { n2: counted('lease-grace', 3, null, 3_000) },
+      ['expiry-delayed'],
+      { n2: counted('lease-grace', 9, null, 2_900) },
+    ],
+    [
+      'pauses of cluster time',
+      { n2: counted('cluster-time-pause', 2, null, 2_000) },
+      ['expiry-delayed'],
+      { n2: counted('cluster-time-pause', 2, null, 1_000) },
+    ],
     ['pauses', { n2: counted('pause', 3) }, ['node-pauses n2'], { n2: counted('pause', 2) }],
     ['very slow syncs', { n2: counted('slow-sync', 3) }, ['disk-pauses n2'], { n2: counted('slow-sync', 2) }],
     [

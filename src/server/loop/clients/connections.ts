@@ -10,6 +10,7 @@ import type { AccessState } from '../../../kv/access/access-state.ts';
 import {
   requiredPermissionsForQuery,
   requiredPermissionsForWatch,
+  SOME_WRITE,
 } from '../../../kv/access/required-permissions.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -107,7 +108,7 @@ interface ClientConnectionsParts {
   readonly reads: ReadPath;
   /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
   readonly newestAccess: () => AccessState | null;
-  /** Called for each client that connects after it has lost all its connections. */
+  /** Called for each writer (see `writerCount`) that connects after it has lost all its connections. */
   readonly onReconnected: (now: Millis) => void;
   /** Returns the cluster time that this node has last heard. */
   readonly clusterTimeMs: () => number;
@@ -148,6 +149,7 @@ export class ClientConnections {
   readonly #audit: RequestAuditor | null;
   readonly #admission: AdmissionControl;
   readonly #clients = new Map<ConnectionId, ConnectedClient>();
+  readonly #writers = new Set<ConnectionId>();
   readonly #deadlineTimer: Timer;
   readonly #idleTimer: Timer;
   readonly #topologyTimer: Timer;
@@ -214,6 +216,11 @@ export class ClientConnections {
     return this.#requests.countOf('renewal');
   }
 
+  /** The number of clients that had permission to write some key, and so to use leases, when they connected. */
+  get writerCount(): number {
+    return this.#writers.size;
+  }
+
   get connectionCount(): number {
     return this.#clients.size;
   }
@@ -258,6 +265,8 @@ export class ClientConnections {
       reads: 0,
       writes: 0,
     });
+    const denial = this.#machine.access.permissionsOf({ principal, credential })?.check(SOME_WRITE);
+    if (!denial) this.#writers.add(connection);
     this.#requests.openConnection(connection);
     this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS);
     if (isLocal && !this.members.hasSelf) {
@@ -293,6 +302,7 @@ export class ClientConnections {
     if (client !== undefined) this.#reads.throttle.removeConnection(client);
     this.#tap?.disconnected(connection);
     this.#clients.delete(connection);
+    this.#writers.delete(connection);
     this.#requests.closeConnection(connection);
     this.watches.closeConnection(connection);
   }
@@ -397,7 +407,7 @@ export class ClientConnections {
     if (this.#isDraining) this.#deps.clients.send(client.connection, { type: 'goodbye' });
     client.isHandshakeDone = true;
     client.name = hello.client;
-    if (hello.isReconnecting === true) this.#onReconnected(now);
+    if (hello.isReconnecting === true && this.#writers.has(client.connection)) this.#onReconnected(now);
   }
 
   #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {

@@ -103,6 +103,10 @@ export class ClusterClock {
     this.#continuousAfter = this.#last;
   }
 
+  get isLeading(): boolean {
+    return this.#anchor !== null;
+  }
+
   leadershipEnded(): void {
     this.#anchor = null;
   }

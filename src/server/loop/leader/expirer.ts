@@ -3,6 +3,8 @@
  * compares the deadlines with the current cluster time (cluster-clock.ts), and proposes a `leaseExpire`,
  * `sessionExpire` or `keyExpire` operation for those that are due. Every node then applies that operation.
  *
+ * During a grace period (fleet-grace.ts), a lease or session is due only `MAX_OVERDUE_MS` after its deadline.
+ *
  * At most one operation of each kind is in progress, and each has a size limit. So even while a million keys
  * expire together, other writes are served and leases expire on time.
  *
@@ -20,8 +22,10 @@ import type { Operation } from '../../../kv/contract/operation-and-query-types.t
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from './cluster-clock.ts';
+import { type FleetGrace, MAX_OVERDUE_MS } from './fleet-grace.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**
@@ -30,7 +34,7 @@ export const EXPIRY_CHECK_INTERVAL_MS = 50;
  * costs a commit, which is slow on a busy disk. For example, 20,000 leases with one key each need five
  * entries. A client's write waits for at most one such entry (writes/write-batches.ts).
  */
-const MAX_LEASE_EXPIRY_ITEMS = 8_192;
+export const MAX_LEASE_EXPIRY_ITEMS = 8_192;
 /** Limits the keys that one entry expires by their own deadlines, for the same reasons. */
 export const MAX_KEYS_PER_EXPIRY = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;
@@ -55,6 +59,8 @@ interface ExpirerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
+  readonly grace: Pick<FleetGrace, 'isActive'>;
+  readonly meters: NodeMetrics;
   readonly timers: TimerQueue;
   readonly propose: ProposeOperation;
   /**
@@ -88,10 +94,13 @@ export class Expirer {
     this.#parts = parts;
     this.#timer = timers.add((now, pausedMs) => this.#proposeDueExpiries(now, pausedMs));
     const finders: readonly FindDueOperation[] = [
+      (timeMs, term) => toExpiryOperation('leaseExpire', this.#findDueLeases(timeMs), term),
       (timeMs, term) =>
-        toExpiryOperation('leaseExpire', machine.leasesDue(timeMs, MAX_LEASE_EXPIRY_ITEMS), term),
-      (timeMs, term) =>
-        toExpiryOperation('sessionExpire', machine.sessionsDue(timeMs, MAX_SESSIONS_PER_EXPIRY), term),
+        toExpiryOperation(
+          'sessionExpire',
+          machine.sessionsDue(this.#cutoffMs(timeMs), MAX_SESSIONS_PER_EXPIRY),
+          term,
+        ),
       () =>
         this.#checkedTimeMs < machine.earliestKeyDeadlineMs
           ? null
@@ -106,6 +115,7 @@ export class Expirer {
     const term = view.isLeader ? view.term : null;
     if (term === this.#term) return;
     this.#term = term;
+    this.#parts.meters.overdueLease = null;
     this.#nextCheckAt = now;
     this.#timer.at = term === null ? NEVER : now;
     for (const task of this.#tasks) task.reset();
@@ -146,6 +156,19 @@ export class Expirer {
     // deadline delays it by at least one interval, which is enough to skip a check (`#hasSkipped`).
     const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
     this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
+  }
+
+  /** Returns the latest deadline of the leases and sessions that are due at this cluster time. */
+  #cutoffMs(timeMs: Millis): Millis {
+    return this.#parts.grace.isActive(timeMs) ? timeMs - MAX_OVERDUE_MS : timeMs;
+  }
+
+  #findDueLeases(timeMs: Millis): readonly bigint[] {
+    const { machine, grace, meters } = this.#parts;
+    const ids = machine.leasesDue(this.#cutoffMs(timeMs), MAX_LEASE_EXPIRY_ITEMS);
+    const overdueMs = timeMs - machine.earliestLeaseDeadlineMs;
+    meters.overdueLease = overdueMs > 0 ? { overdueMs, isInGrace: grace.isActive(timeMs) } : null;
+    return ids;
   }
 
   /** Whether the store has leases, or keys that expire. */

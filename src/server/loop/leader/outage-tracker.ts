@@ -9,7 +9,7 @@
  *   Nodes with hung disks still answer heartbeats, so only this case detects them. It includes the leader's
  *   own disk, because the leader applies an entry, and responds to its client, only once the entry is durable
  *   locally.
- * - A fleet of clients is still recovering from a restart or a failover (fleet-grace.ts).
+ * - The leader still replays its log after a restart, and accepts no client until that is done.
  *
  * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each
  * applied batch lets the time run for another election timeout, so the lease of a dead client still expires:
@@ -23,14 +23,15 @@ import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
+import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import type { ClusterClock } from './cluster-clock.ts';
-import type { FleetGrace } from './fleet-grace.ts';
 
 interface OutageTrackerParts {
   readonly raft: Pick<Raft, 'quorumContactAt' | 'lastIndex'>;
   readonly machine: Pick<StateMachine, 'appliedIndex'>;
   readonly clock: ClusterClock;
-  readonly grace: Pick<FleetGrace, 'until'>;
+  readonly meters: NodeMetrics;
+  readonly isReplaying: () => boolean;
   readonly maxElectionTimeoutMs: Millis;
 }
 
@@ -59,17 +60,17 @@ export class OutageTracker {
   /** Subtracts a pause of the process from cluster time, if it lasted at least an election timeout. */
   excludeProcessPause(forMs: Millis, now: Millis): void {
     if (forMs < this.#parts.maxElectionTimeoutMs) return;
-    this.#parts.clock.excludeOutage(forMs);
+    this.#exclude(forMs);
     this.#accountedUntil = now;
   }
 
   /**
-   * Subtracts the time since the last turn that was in a grace period, or in which the leader had already
+   * Subtracts the time since the last turn in which the leader replayed its log, or had already
    * waited an election timeout for a quorum or an entry. Called at the start of each turn, before any entry
    * gets its timestamp.
    */
   excludeStall(now: Millis): void {
-    const { raft, machine, clock, grace, maxElectionTimeoutMs } = this.#parts;
+    const { raft, machine, isReplaying, maxElectionTimeoutMs } = this.#parts;
     const since = this.#accountedUntil;
     this.#accountedUntil = now;
     // Entries are proposed and applied only during a turn. So a leader with nothing to apply has been idle
@@ -79,12 +80,16 @@ export class OutageTracker {
     else if (appliedIndex !== this.#appliedIndex) this.#progressAt = since;
     this.#appliedIndex = appliedIndex;
     if (now - this.#quorumContactAt > maxElectionTimeoutMs) this.#quorumContactAt = raft.quorumContactAt(now);
-    // Of the time since the last turn, only the part from `countsFrom` to `countsUntil` advances cluster
-    // time.
-    const countsUntil = Math.min(this.#quorumContactAt, this.#progressAt) + maxElectionTimeoutMs;
-    const countsFrom = Math.max(since, grace.until);
-    if (countsFrom === since && countsUntil >= now) return;
-    const countedMs = Math.max(0, Math.min(now, countsUntil) - countsFrom);
-    clock.excludeOutage(now - since - countedMs);
+    // Of the time since the last turn, only the part before `countsUntil` advances cluster time.
+    const countsUntil = isReplaying()
+      ? since
+      : Math.min(this.#quorumContactAt, this.#progressAt) + maxElectionTimeoutMs;
+    if (countsUntil < now) this.#exclude(now - Math.max(since, countsUntil));
+  }
+
+  #exclude(ms: Millis): void {
+    const { clock, meters } = this.#parts;
+    clock.excludeOutage(ms);
+    if (clock.isLeading) meters.recordClusterTimePause(ms);
   }
 }

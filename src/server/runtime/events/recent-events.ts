@@ -1,6 +1,7 @@
 /** Logs what happens to a node, and stores it for the console. */
 
 import type { EventsResponse } from '../../../admin/activity.ts';
+import { TIME_PAUSE_INCIDENT_MS } from '../../../admin/incidents.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 import { MAX_TIMEOUT_MULTIPLIER } from '../../../raft/state/heartbeat-gaps.ts';
@@ -32,6 +33,8 @@ export class RecentEvents {
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
   #sampled = { at: -Infinity, overloads: 0, corruptions: 0 };
+  /** The value of `NodeMetrics.clusterTimePausedMs` up to which incidents have been recorded. */
+  #recordedPauseMs = 0;
   #ledTerm: Term | null = null;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
@@ -65,7 +68,7 @@ export class RecentEvents {
   }
 
   /** Samples the load and logs leader changes. Called after every event-loop turn. */
-  turn(runtime: Pick<ActiveRuntime, 'loop' | 'meters' | 'raft'>): void {
+  turn(runtime: Pick<ActiveRuntime, 'loop' | 'machine' | 'meters' | 'raft'>): void {
     const { loop, meters } = runtime;
     const now = this.#clock.now();
     this.#load.sampleIfDue(meters, now - this.#startedAt);
@@ -74,7 +77,24 @@ export class RecentEvents {
       if (this.#ledTerm !== null) this.incidents.record('leader-change', now);
       this.#ledTerm = loop.view.term;
     }
-    if (now - this.#sampled.at >= SAMPLE_MS) this.#sampleIncidents(runtime, now);
+    if (now - this.#sampled.at >= SAMPLE_MS) {
+      this.#sampleIncidents(runtime, now);
+      this.#sampleExpiryDelays(runtime, now);
+    }
+  }
+
+  #sampleExpiryDelays({ machine, meters }: Pick<ActiveRuntime, 'machine' | 'meters'>, now: Millis): void {
+    const { overdueLease, clusterTimePausedMs } = meters;
+    if (overdueLease?.isInGrace === true) {
+      this.incidents.recordSecond('lease-grace', now, { lastedMs: overdueLease.overdueMs });
+    }
+    // The difference is negative after a new runtime has restarted the counter.
+    const lastedMs = clusterTimePausedMs - this.#recordedPauseMs;
+    if (lastedMs >= 0 && lastedMs < TIME_PAUSE_INCIDENT_MS) return;
+    this.#recordedPauseMs = clusterTimePausedMs;
+    if (lastedMs > 0 && machine.leaseCount + machine.expiringKeyCount > 0) {
+      this.incidents.record('cluster-time-pause', now, { lastedMs });
+    }
   }
 
   #sampleIncidents(

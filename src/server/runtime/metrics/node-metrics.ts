@@ -30,15 +30,17 @@ export class NodeMetrics {
   /** Recent delays of the event loop's wake-up timer: the time at which it fired minus the planned time. */
   readonly wakes = new RecentDurations();
   readonly stages: StageTimer;
+  /** The most overdue lease at the leader's last check. Null if there was none, or this node does not lead. */
+  overdueLease: { readonly overdueMs: Millis; readonly isInGrace: boolean } | null = null;
   readonly #rejections = new Map<ErrorCode, number>();
   readonly #channel: RequestDiagnosticsChannel | null;
   #leaderChanges = 0;
   #failedWrites = 0;
+  #clusterTimePausedMs = 0;
 
   /**
    * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage
-   * times stay
-   * 0. If `channel` has subscribers, a message is published on it for each completed request.
+   * times stay 0. If `channel` has subscribers, a message is published on it for each completed request.
    */
   constructor(preciseNow: () => Millis = () => 0, channel: RequestDiagnosticsChannel | null = null) {
     this.#channel = channel;
@@ -47,6 +49,11 @@ export class NodeMetrics {
 
   get leaderChanges(): number {
     return this.#leaderChanges;
+  }
+
+  /** How long cluster time has paused while this node led, and during the elections that it won. */
+  get clusterTimePausedMs(): Millis {
+    return this.#clusterTimePausedMs;
   }
 
   get failedWrites(): number {
@@ -87,6 +94,10 @@ export class NodeMetrics {
   /** Counts a write that has failed with this code, unless the request itself or a limit is the cause. */
   recordWriteFailure(code: ErrorCode): void {
     if (code === 'TIMEOUT' || code === 'NO_QUORUM' || code === 'UNAVAILABLE') this.#failedWrites += 1;
+  }
+
+  recordClusterTimePause(ms: Millis): void {
+    this.#clusterTimePausedMs += ms;
   }
 
   recordLeaderChange(): void {

@@ -1,127 +1,174 @@
 import { describe, expect, test } from 'vitest';
 
 import {
-  FleetGrace,
+  MAX_GRACE_MS,
+  MAX_OVERDUE_MS,
   MIN_FLEET_SIZE,
   RECONNECT_WINDOW_MS,
 } from '../../../../../src/server/loop/leader/fleet-grace.ts';
-import { HEARTBEAT_MS, LoopFixture, N2, write } from '../loop-fixture.ts';
-import { originOf } from '../sender.ts';
+import type { Operation } from '../../../../../src/wire/messages/client-protocol.ts';
+import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, LoopFixture, N2, write } from '../loop-fixture.ts';
 
-describe('while clients connect for 30 s, a lease of 10 s that is not renewed', () => {
-  const HELLO = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
-  const FLEET = {
-    startMs: 0,
-    connections: MIN_FLEET_SIZE,
-    isReconnecting: true,
-    gapMs: 100,
-    losesPeer: false,
-    isFlapping: false,
-  };
+const HELLO = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
+const TTL_MS = 1_000;
 
-  function expiresAfterMs({
-    startMs,
-    connections,
-    isReconnecting,
-    gapMs,
-    losesPeer,
-    isFlapping,
-  }: typeof FLEET): number {
-    const fixture = new LoopFixture(['n1']);
-    const open = (connection: number, now: number): void =>
-      fixture.loop.step({ type: 'clientOpened', ...originOf(connection) }, now);
-    fixture.settle(0);
-    for (let at = 0; at <= connections; at += 1) open(100 + at, startMs);
-    fixture.receiveFromClient(HELLO, startMs, 100);
-    fixture.receiveFromClient(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), startMs, 100);
-    fixture.settle(startMs);
-    if (losesPeer) fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, startMs);
-    for (let elapsedMs = 0; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
-      const now = startMs + elapsedMs;
-      if (elapsedMs < 30_000 && elapsedMs % gapMs === 0) {
-        const connection = 1_000 + elapsedMs;
-        open(connection, now);
-        fixture.receiveFromClient({ ...HELLO, isReconnecting }, now, connection);
-        if (isFlapping) fixture.loop.step({ type: 'clientClosed', connection }, now);
-      }
-      fixture.settle(now);
-      if (fixture.machine.leaseCount === 0) return elapsedMs;
+/** A standalone leader that has just granted lease 1, which nobody renews. */
+class Leader extends LoopFixture {
+  #now = 0;
+  #nextId = 100;
+
+  constructor({ clients = MIN_FLEET_SIZE, user = 'app', uptimeMs = 0 } = {}) {
+    super(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+    this.loop.step({ type: 'clientClosed', connection: 1 }, 0);
+    this.settle(0);
+    this.setRules('user app write *\nuser reader read *', 0);
+    this.#now = uptimeMs;
+    this.settle(uptimeMs);
+    for (let count = 0; count < clients; count += 1) this.open(user);
+    this.send({ type: 'leaseGrant', id: 1n, ttlMs: TTL_MS });
+    this.settle(uptimeMs);
+  }
+
+  open(user: string, { isReconnecting = false } = {}): number {
+    this.#nextId += 1;
+    const connection = this.#nextId;
+    // A local connection has no idle timeout.
+    this.loop.step({ type: 'clientOpened', connection, principal: `user:${user}`, isLocal: true }, this.#now);
+    this.receiveFromClient({ ...HELLO, isReconnecting }, this.#now, connection);
+    return connection;
+  }
+
+  close(connection: number): void {
+    this.loop.step({ type: 'clientClosed', connection }, this.#now);
+  }
+
+  send(operation: Operation): void {
+    const connection = this.open('app');
+    this.receiveFromClient(write(1, operation), this.#now, connection);
+    this.loop.turn(this.#now);
+    this.close(connection);
+  }
+
+  losePeer(): void {
+    this.loop.step({ type: 'peerDown', peer: N2, closed: true }, this.#now);
+  }
+
+  hangDisk(forMs: number): void {
+    this.send({ type: 'leaseRenew', ids: [] });
+    for (const end = this.#now + forMs; this.#now < end; this.#now += HEARTBEAT_MS) this.loop.turn(this.#now);
+  }
+
+  /** Returns the time until `isDone`. Calls `disturb` twice per second. */
+  runUntil(isDone: (elapsedMs: number) => boolean, disturb = (_elapsedMs: number): unknown => null): number {
+    for (let elapsedMs = 0; elapsedMs < 3 * MAX_OVERDUE_MS; elapsedMs += HEARTBEAT_MS) {
+      if (elapsedMs % 500 === 0) disturb(elapsedMs);
+      this.settle(this.#now);
+      if (isDone(elapsedMs)) return elapsedMs;
+      this.#now += HEARTBEAT_MS;
     }
     return Infinity;
   }
 
-  // Guarantees: LEASE-2, LEASE-4
-  test('does not age if a fleet is reconnecting to a restarted leader, and for 3 s afterwards', () => {
-    expect(expiresAfterMs(FLEET)).toBeGreaterThanOrEqual(42_500);
-    expect(expiresAfterMs(FLEET)).toBeLessThanOrEqual(43_000);
+  runFor(ms: number): void {
+    this.runUntil((elapsedMs) => elapsedMs >= ms);
+  }
+
+  runUntilExpiry(disturb?: (elapsedMs: number) => unknown): number {
+    return this.runUntil(() => this.machine.leaseCount === 0, disturb);
+  }
+}
+
+describe('after the loss of a node', () => {
+  // Guarantees: LEASE-4
+  test.each([
+    [MIN_FLEET_SIZE - 1, 'app', TTL_MS],
+    [200, 'reader', TTL_MS],
+    [200, 'app', 7_600],
+    [5_000, 'app', MAX_GRACE_MS],
+  ])('with %i clients of the user %s, a lease of 1 s expires after %i ms', (clients, user, expectedMs) => {
+    const leader = new Leader({ clients, user });
+    leader.losePeer();
+    expect(leader.runUntilExpiry()).toBe(expectedMs);
   });
 
-  test('does not age either if the fleet has lost its connections to another node', () => {
-    const startMs = RECONNECT_WINDOW_MS + 1;
-    expect(expiresAfterMs({ ...FLEET, startMs, losesPeer: true })).toBeGreaterThanOrEqual(42_500);
+  // Guarantees: LEASE-4
+  test('an overdue lease is reported, and can be renewed', () => {
+    const leader = new Leader();
+    leader.losePeer();
+    leader.runFor(7_000);
+    expect(leader.meters.overdueLease).toEqual({ overdueMs: 6_000, isInGrace: true });
+    leader.send({ type: 'leaseRenew', ids: [1n] });
+    expect(leader.runUntilExpiry()).toBe(TTL_MS);
+    leader.runFor(HEARTBEAT_MS);
+    expect(leader.meters.overdueLease).toBeNull();
+  });
+
+  // Guarantees: LEASE-2
+  test('a hung disk uses up only one election timeout of the grace period', () => {
+    const leader = new Leader({ clients: 200 });
+    leader.losePeer();
+    leader.runFor(3_000);
+    leader.hangDisk(100_000);
+    expect(leader.runUntilExpiry()).toBe(7_600 - 3_000 - 600);
+    expect(leader.meters.clusterTimePausedMs).toBe(100_000 - 600);
+  });
+
+  test('a second loss starts a full grace period, even if only overdue leases remain of the fleet', () => {
+    const leader = new Leader();
+    for (let id = 2n; id <= 50n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: TTL_MS });
+    leader.losePeer();
+    leader.runFor(7_000);
+    leader.loop.clients.onAllClosed();
+    leader.losePeer();
+    expect(leader.runUntilExpiry()).toBe(7_150);
+  });
+});
+
+// Guarantees: LEASE-3, TTL-3
+test('while a node keeps crashing, a key expires on time, and leases and sessions at the maximum', () => {
+  const leader = new Leader();
+  const { machine } = leader;
+  const key = Buffer.from('k');
+  leader.send({ type: 'put', key, value: key, conditions: [], returnPrevious: false, ttlMs: TTL_MS });
+  leader.send({ type: 'sessionOpen', ttlMs: 2 * TTL_MS });
+  const crash = (): void => leader.losePeer();
+  expect(leader.runUntil(() => machine.expiringKeyCount === 0, crash)).toBe(TTL_MS);
+  expect(leader.runUntilExpiry(crash)).toBe(MAX_OVERDUE_MS);
+  expect(leader.runUntil(() => machine.sessionCount === 0, crash)).toBe(TTL_MS);
+});
+
+/** Returns when the lease expires, while two clients per second connect for 30 s. */
+function expiresAfterMs(leader: Leader, { user = 'app', isReconnecting = true } = {}): number {
+  return leader.runUntilExpiry((elapsedMs) => elapsedMs <= 30_000 && leader.open(user, { isReconnecting }));
+}
+
+describe('while clients connect for 30 s, a lease of 1 s', () => {
+  // Guarantees: LEASE-4
+  test('lasts for a grace period after the last client has returned to a restarted leader', () => {
+    expect(expiresAfterMs(new Leader())).toBe(37_300);
+  });
+
+  test('lasts as long if the fleet has lost its connections to another node', () => {
+    const leader = new Leader({ uptimeMs: RECONNECT_WINDOW_MS + 1 });
+    leader.losePeer();
+    expect(expiresAfterMs(leader)).toBe(37_300);
   });
 
   // Guarantees: LEASE-3
   test.each([
-    ['the clients have other connections', { isReconnecting: false }],
-    ['the node has few clients', { connections: 0, gapMs: 1_000 }],
-    ['no node has restarted recently', { startMs: RECONNECT_WINDOW_MS + 1 }],
-  ])('expires on time if %s', (_, change) => {
-    expect(expiresAfterMs({ ...FLEET, ...change })).toBe(10_000);
+    ['the clients have other connections', {}, { isReconnecting: false }],
+    ['the clients may only read', {}, { user: 'reader' }],
+    ['the clients have no permission', {}, { user: 'unknown' }],
+    ['the node has few clients', { clients: 0 }, {}],
+    ['no node has restarted recently', { uptimeMs: RECONNECT_WINDOW_MS + 1 }, {}],
+  ])('expires on time if %s', (_, node, clients) => {
+    expect(expiresAfterMs(new Leader(node), clients)).toBe(TTL_MS);
   });
 
-  // Guarantees: LEASE-4
-  test('is extended by 6 s if 2,000 clients lose a node, although they have other connections', () => {
-    const fleet = { ...FLEET, connections: 2_000, isReconnecting: false, losesPeer: true };
-    expect(expiresAfterMs(fleet)).toBe(16_050);
+  test('gets only one grace period from a client that keeps losing its connection', () => {
+    const leader = new Leader();
+    expect(leader.runUntilExpiry(() => leader.close(leader.open('app', { isReconnecting: true })))).toBe(
+      7_100,
+    );
   });
-
-  test('is extended only once by a client that keeps losing its connection', () => {
-    expect(expiresAfterMs({ ...FLEET, isFlapping: true })).toBe(11_000);
-  });
-
-  test('is extended by only a second for each of a few reconnecting clients', () => {
-    expect(expiresAfterMs({ ...FLEET, gapMs: 8_000 })).toBeLessThanOrEqual(12_100);
-  });
-});
-
-test.each([
-  [MIN_FLEET_SIZE - 1, 0],
-  [200, 600],
-  [50_000, 10_000],
-])('when %i clients lose a node, the grace period is %i ms', (clientCount, graceMs) => {
-  const grace = new FleetGrace(() => clientCount, 0);
-  grace.onNodeLost(0);
-  expect(grace.until).toBe(graceMs);
-});
-
-// Guarantees: LEASE-3
-test('while a node crashes every second, about half of the time is outside a grace period', () => {
-  const grace = new FleetGrace(() => 5_000, 0);
-  let countedMs = 0;
-  for (let now = 0; now < 110_000; now += 100) {
-    if (now % 1_000 === 0) grace.onNodeLost(now);
-    if (grace.until <= now) countedMs += 100;
-  }
-  expect(countedMs).toBeGreaterThanOrEqual(49_000);
-});
-
-// Guarantees: LEASE-3
-test('while a peer link and a client both flap, half of the time after five minutes is outside a grace period', () => {
-  const grace = new FleetGrace(() => 100, 0);
-  let countedMs = 0;
-  for (let now = 0; now < 900_000; now += 100) {
-    if (now % 1_000 === 0) {
-      grace.onNodeLost(now);
-      grace.onClientReconnected(100, now);
-    }
-    if (grace.until <= now) countedMs += 100;
-  }
-  expect(countedMs).toBeGreaterThanOrEqual(295_000);
-});
-
-test('the grace period lasts until the node has replayed its log, however few clients there are', () => {
-  const grace = new FleetGrace(() => 1, 0);
-  grace.onReplaying(4_000);
-  expect(grace.until).toBe(4_000);
 });

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 
 import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
+import { ClusterClock } from '../../../../../src/server/loop/leader/cluster-clock.ts';
+import { OutageTracker } from '../../../../../src/server/loop/leader/outage-tracker.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, increment, LoopFixture, write } from '../loop-fixture.ts';
 
@@ -32,6 +34,23 @@ test('while a leader hears from no quorum, cluster time advances by at most one 
   fixture.settle(2_930);
   expect(lastStamp(fixture) - before).toBeLessThanOrEqual(600 + 30);
   expect(lastStamp(fixture) - before).toBeGreaterThanOrEqual(600 + 20);
+});
+
+test('cluster time pauses until the leader has replayed its log', () => {
+  const fixture = new LoopFixture(['n1']);
+  fixture.settle(0);
+  const { raft, machine, meters } = fixture;
+  const clock = new ClusterClock(0, 0);
+  let isReplaying = true;
+  const outages = new OutageTracker(
+    { raft, machine, meters, clock, isReplaying: () => isReplaying, maxElectionTimeoutMs: 600 },
+    0,
+  );
+  clock.leadershipBegan(0, 0);
+  outages.excludeStall(4_000);
+  isReplaying = false;
+  outages.excludeStall(4_100);
+  expect(clock.stamp(4_100)).toBe(100);
 });
 
 describe.each([
