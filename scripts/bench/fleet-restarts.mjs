@@ -18,6 +18,7 @@ import { EXPIRY_MS, Fleet, TTL_MS } from './fleet/fleet.mjs';
 import { epochMs } from './generator.mjs';
 
 const CHANGE_TIMEOUT_MS = 120_000;
+const EXPIRING_KEY = 'expiring';
 
 const { values: flags } = parseArgs({
   options: {
@@ -69,6 +70,11 @@ async function restartInTurn(fleet) {
   }
 }
 
+/** @param {import('quorate').Db} db */
+async function untilKeyExpires(db) {
+  while ((await db.get(EXPIRING_KEY, { timeoutMs: CHANGE_TIMEOUT_MS })) !== undefined) await sleep(200);
+}
+
 async function restartAll() {
   await Promise.all(cluster.nodes.map((node) => cluster.kill9(node)));
   await cluster.startAll();
@@ -82,16 +88,23 @@ async function restartAll() {
  */
 async function measure(fleet, name, restart) {
   const before = { deleted: fleet.deleted, losses: fleet.losses };
+  const db = await cluster.connect();
+  await db.put(EXPIRING_KEY, '', { ttlMs: TTL_MS, timeoutMs: CHANGE_TIMEOUT_MS });
   const since = epochMs();
+  const keyExpiry = untilKeyExpires(db).then(() => epochMs() - since);
   await restart();
   const readyMs = epochMs() - since;
   const { writtenMs, reachedMs, missed } = await fleet.change(since, readyMs + CHANGE_TIMEOUT_MS);
   await sleep(EXPIRY_MS);
   const deleted = fleet.deleted - before.deleted;
+  const statuses = await Promise.all(cluster.nodes.map((node) => node.status(CHANGE_TIMEOUT_MS)));
+  const delays = statuses.flatMap(({ incidents }) => incidents.filter(({ kind }) => kind === 'lease-grace'));
+  const overdueMs = Math.max(0, ...delays.map(({ longestMs }) => longestMs ?? 0));
   process.stdout.write(`${name}:
   nodes ready after ${figure(readyMs)} ms, change written after ${figure(writtenMs)} ms
   received by ${fleet.size - missed} of ${fleet.size} clients after ${figure(reachedMs)} ms
   ${deleted} registrations deleted, ${fleet.losses - before.losses} possible losses, ${fleet.observer.status.registered} registered now
+  leases were up to ${figure(overdueMs)} ms overdue; a key with the same TTL was seen to expire after ${figure(await keyExpiry)} ms
 `);
   return { deleted, missed };
 }
