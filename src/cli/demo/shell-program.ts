@@ -90,7 +90,7 @@ export function buildShellProgram(context: ShellContext): Command {
   addKillCommand(program, context);
   addRestartCommand(program, context);
   addPartitionCommands(program, context);
-  program.command('exit').alias('quit').summary('Stop the cluster and exit').action(context.exitShell);
+  program.command('exit').alias('quit').description('Stop the cluster and exit').action(context.exitShell);
   // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their
   // `--help` too.
   return program.helpOption(false);
@@ -126,7 +126,7 @@ function missingInputError(command: string): QuorateError {
 
 function addStatusCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('status'))
-    .summary("Show the leader and each node's status")
+    .description("Show the leader and each node's status")
     .action(async (_flags: object, command: Command) => {
       const report = await context.cluster.fetchReport();
       await printStatus(createCommandOutput(command, context), report, diagnose(report));
@@ -135,7 +135,7 @@ function addStatusCommand(program: Command, context: ShellContext): void {
 
 function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
-    .summary('Diagnose cluster problems and suggest fixes')
+    .description('Diagnose cluster problems and suggest fixes')
     .action(async (_flags: object, command: Command) => {
       if (context.isTerminal) context.printNotice('checking; this can take 10 s after a node has started');
       const diagnosis = await pollUntilFindingsStable(
@@ -148,7 +148,7 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
 
 function addTransferCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
-    .summary('Transfer leadership without failing requests')
+    .description('Transfer leadership without failing requests')
     .argument('[NODE]', 'n1, n2, …; default: the most up-to-date node')
     .option('--to <NODE>', 'same as the NODE argument')
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
@@ -168,7 +168,7 @@ function addTransferCommand(program: Command, context: ShellContext): void {
 function addKillCommand(program: Command, { cluster, printNotice, signal }: ShellContext): void {
   program
     .command('kill')
-    .summary('Simulate a node crash with SIGKILL')
+    .description('Simulate a node crash with SIGKILL')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       await cluster.refreshMembership();
@@ -188,7 +188,7 @@ function addKillCommand(program: Command, { cluster, printNotice, signal }: Shel
 function addRestartCommand(program: Command, { cluster, printNotice, signal }: ShellContext): void {
   program
     .command('restart')
-    .summary('Restart running or stopped nodes')
+    .description('Restart running or stopped nodes')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       const nodes = await selectNodes(cluster, names, signal);
@@ -225,7 +225,7 @@ function addPartitionCommands(program: Command, { cluster, printNotice, signal }
     });
   program
     .command('heal')
-    .summary('Heal the network partition')
+    .description('Heal the network partition')
     .action(async () => {
       await cluster.partition([]);
       printNotice('all nodes can reach each other again');
