@@ -35,8 +35,8 @@ export interface MemberView {
    * only to other nodes than the page's own. `unknown`: its first response is still pending.
    */
   readonly condition: 'responding' | 'hidden' | 'down' | 'unknown';
-  /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
-  readonly since: number;
+  /** When the member last responded, as a `performance.now()` time. Valid only if `report` is set. */
+  readonly lastSeenAt: number;
 }
 
 interface PollState {
@@ -49,8 +49,8 @@ interface PollState {
   failure: PollFailure | null;
   /** The number of requests in a row without a response. */
   misses: number;
-  /** When the node last started or stopped responding to the page, as a `performance.now()` time. */
-  since: number;
+  /** When the page received `report`, as a `performance.now()` time. */
+  lastSeenAt: number;
 }
 
 /** How long the page waits for all nodes to report a change of leader. It covers a second round of polls. */
@@ -118,10 +118,10 @@ export class ClusterTracker {
   recordStatus(id: string, report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     if (compareLineage(this.#followed, report) === 'recoveredCluster') this.#follow(report);
     if (this.isOtherCluster(report)) {
-      return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
+      return this.recordFailure(id, 'rejecting', report.clusterId ?? undefined);
     }
     // Another member may have taken over the address of a stopped one.
-    if (report.id !== id) return this.recordFailure(id, 'unreachable', now);
+    if (report.id !== id) return this.recordFailure(id, 'unreachable');
     const received = { report, now, requestTime };
     this.#held?.statuses.delete(id);
     if (report.term > this.report.term && this.responding.includes(id)) {
@@ -154,10 +154,10 @@ export class ClusterTracker {
   }
 
   #show(id: string, { report, now, requestTime }: ReceivedStatus): void {
-    for (const member of report.members) this.#trackMemberAddress(member, now);
+    for (const member of report.members) this.#trackMemberAddress(member);
     const contact = this.#polls.get(id);
     if (contact === undefined) return;
-    if (contact.failure !== null || contact.report === null) contact.since = now;
+    contact.lastSeenAt = now;
     contact.failure = null;
     contact.otherClusterId = undefined;
     contact.misses = 0;
@@ -169,7 +169,7 @@ export class ClusterTracker {
    * Records a failed status request. `id` is null if the request went to the node that served the page and
    * that node's ID is not known yet.
    */
-  recordFailure(id: string | null, failure: PollFailure, now: number, otherClusterId?: string): void {
+  recordFailure(id: string | null, failure: PollFailure, otherClusterId?: string): void {
     if (id === null) {
       this.#failure = failure;
       return;
@@ -177,7 +177,6 @@ export class ClusterTracker {
     const contact = this.#polls.get(id);
     if (contact === undefined) return;
     this.#held?.statuses.delete(id);
-    if (contact.failure === null) contact.since = now;
     contact.failure = failure;
     contact.otherClusterId = otherClusterId;
     contact.misses += 1;
@@ -243,12 +242,12 @@ export class ClusterTracker {
     return currentMembers(buildClusterReport(nodes));
   }
 
-  #trackMemberAddress({ id, client, lastClient = client }: MemberStatus, now: number): void {
+  #trackMemberAddress({ id, client, lastClient = client }: MemberStatus): void {
     const contact = this.#polls.get(id);
     // A page that is opened during a partition finds the other side only at its last known address.
     const address = this.#usesLastAddresses ? lastClient : client;
     if (contact === undefined) {
-      this.#polls.set(id, { address, report: null, failure: null, misses: 0, since: now });
+      this.#polls.set(id, { address, report: null, failure: null, misses: 0, lastSeenAt: 0 });
     } else if (client !== '') {
       contact.address = client;
     }
@@ -256,14 +255,14 @@ export class ClusterTracker {
 
   #buildMemberView(
     { id, role, zone }: Pick<MemberView, 'id' | 'role' | 'zone'>,
-    { address, report, failure, misses, since, otherClusterId }: PollState,
+    { address, report, failure, misses, lastSeenAt, otherClusterId }: PollState,
   ): MemberView {
     const others = [...this.#polls].flatMap(([other, contact]) =>
       other !== id && contact.failure === null ? (contact.report ?? []) : [],
     );
     const isConnected = others.some((status) => isConnectedTo(status, id));
     const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
-    return { id, role, zone, address, report, since, condition: conditionOf() };
+    return { id, role, zone, address, report, lastSeenAt, condition: conditionOf() };
 
     function conditionOf(): MemberView['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still

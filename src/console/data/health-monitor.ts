@@ -99,7 +99,7 @@ export class HealthMonitor {
     const response = await this.read(id, 'status', {});
     const period = { fromMs, untilMs: Date.now() };
     const now = performance.now();
-    if ('failure' in response) return cluster.recordFailure(id ?? cluster.homeNodeId, response.failure, now);
+    if ('failure' in response) return cluster.recordFailure(id ?? cluster.homeNodeId, response.failure);
     const { json: report, via } = response;
     const formerHome = cluster.homeNodeId;
     if (id === null) cluster.recordHomeStatus(report, now, period);

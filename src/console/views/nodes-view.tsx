@@ -91,12 +91,13 @@ function figuresOf({ role }: MemberView, status: NodeStatus, cluster: ClusterRep
 }
 
 /**
- * Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other
- * cases.
+ * Returns a node's uptime, or when a failed node last responded. The downtime is unknown, because the node
+ * may have failed before the page was opened, or while it was hidden.
  */
-function uptimeText({ role, condition, since, report }: MemberView, now: number): string {
-  if (condition === 'down') return isStableRole(role) ? `for ${formatDuration(now - since)}` : '';
-  return condition === 'responding' && report !== null ? `up ${formatDuration(report.uptimeMs)}` : '';
+function uptimeText({ role, condition, lastSeenAt, report }: MemberView, now: number): string {
+  if (report === null) return '';
+  if (condition === 'down') return isStableRole(role) ? `seen ${formatDuration(now - lastSeenAt)} ago` : '';
+  return condition === 'responding' ? `up ${formatDuration(report.uptimeMs)}` : '';
 }
 
 function stateBadgeOf(

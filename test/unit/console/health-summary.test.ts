@@ -115,10 +115,10 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
 
 test('a node that the browser cannot reach counts as running if others are connected with it', () => {
   const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
-  cluster.recordFailure('n3', 'unreachable', 2_000);
+  cluster.recordFailure('n3', 'unreachable');
   // A single occurrence is not reported.
   expect(summarizeHealth(cluster).findings).toEqual([]);
-  cluster.recordFailure('n3', 'unreachable', 3_000);
+  cluster.recordFailure('n3', 'unreachable');
   const { tone, findings } = summarizeHealth(cluster);
   expect(tone).toBe('good');
   expect(findings).toMatchObject([
@@ -128,13 +128,13 @@ test('a node that the browser cannot reach counts as running if others are conne
 
 test('a page asks for an access token at first, and again after its token has been revoked', () => {
   const cluster = new ClusterTracker();
-  cluster.recordFailure(null, 'locked', 0);
+  cluster.recordFailure(null, 'locked');
   expect(cluster.needsToken).toBe(true);
   cluster.recordHomeStatus(reportOf('n1'), 1_000);
   expect(cluster.needsToken).toBe(false);
-  cluster.recordFailure('n1', 'locked', 2_000);
+  cluster.recordFailure('n1', 'locked');
   expect(cluster.needsToken).toBe(true);
-  for (const id of ['n2', 'n3']) cluster.recordFailure(id, 'locked', 2_000);
+  for (const id of ['n2', 'n3']) cluster.recordFailure(id, 'locked');
   expect(summarizeHealth(cluster)).toMatchObject({
     headline: expect.stringContaining('requires the "observe" permission'),
     findings: [],
@@ -143,7 +143,7 @@ test('a page asks for an access token at first, and again after its token has be
 
 test('a page whose first request fails says so instead of waiting forever', () => {
   const cluster = new ClusterTracker();
-  cluster.recordFailure(null, 'rejecting', 0);
+  cluster.recordFailure(null, 'rejecting');
   expect(summarizeHealth(cluster)).toMatchObject({
     tone: 'bad',
     headline: 'This node rejected the status request',
@@ -172,7 +172,7 @@ test('an unresponsive learner does not reduce the reported fault tolerance, and 
     reportOf('n2'),
     reportOf('n3'),
   );
-  cluster.recordFailure('n4', 'unreachable', 2_000);
+  cluster.recordFailure('n4', 'unreachable');
   const joining = summarizeHealth(cluster);
   expect(joining).toMatchObject({
     tone: 'good',
@@ -190,7 +190,7 @@ test('an unresponsive learner does not reduce the reported fault tolerance, and 
   for (const id of ['n1', 'n2', 'n4']) {
     cluster.recordStatus(id, reportOf(id, { members, appliedIndex: 20 }), 3_000);
   }
-  cluster.recordFailure('n3', 'unreachable', 4_000);
+  cluster.recordFailure('n3', 'unreachable');
   expect(cluster.members.map(({ id }) => id)).toEqual(['n1', 'n2', 'n4']);
   expect([...cluster.addresses.keys()]).not.toContain('n3');
 });

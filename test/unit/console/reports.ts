@@ -34,7 +34,7 @@ export function clusterOf(...said: readonly (NodeStatus | null)[]): ClusterTrack
   cluster.recordHomeStatus(reportOf('n1'), 0);
   said.forEach((report, place) => {
     const id = IDS[place] ?? '';
-    if (report === null) cluster.recordFailure(id, 'unreachable', 1_000);
+    if (report === null) cluster.recordFailure(id, 'unreachable');
     else cluster.recordStatus(id, report, 1_000);
   });
   return cluster;

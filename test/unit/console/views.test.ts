@@ -62,7 +62,15 @@ test('a stopped node is shown as such, without its old figures', () => {
   );
   const text = textOf(NodesTable({ members, cluster, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n1 Leader');
-  expect(text).toContain('n3 Down for 12 s – – – – – – – – n3.example:7400');
+  expect(text).toContain('n3 Down – – – – – – – – n3.example:7400');
+});
+
+test('a node that stopped while the page was hidden shows when it last responded', () => {
+  const tracker = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), reportOf('n3'));
+  tracker.recordStatus('n3', reportOf('n3'), 2_000);
+  tracker.recordFailure('n3', 'unreachable');
+  const table = NodesTable({ members: tracker.members, cluster: tracker.report, leader: 'n1', now: 22_000 });
+  expect(textOf(table)).toMatch(/n3\s+Down\s+seen 20 s ago/u);
 });
 
 const at = (id: string, index: number) => reportOf(id, { commitIndex: index, appliedIndex: index });
