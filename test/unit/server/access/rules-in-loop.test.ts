@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { increment, LoopFixture, write } from '../loop/loop-fixture.ts';
+import { commandEntry, heartbeat, increment, LoopFixture, N1, N2, write } from '../loop/loop-fixture.ts';
 
 // The principal of connection 1 is `user:1`.
 const keys = [Uint8Array.of(1)];
@@ -85,4 +85,36 @@ test('a write that follows the loss of its permission in the log is rejected, al
     { id: 1, response: { type: 'accessChange' } },
     { id: 2, response: { failure: { code: 'PERMISSION_DENIED' } } },
   ]);
+});
+
+test('a joining node offers no access rules to clients until it has applied the entry that added it', () => {
+  const fixture = new LoopFixture(['n2']);
+  const membership = { voters: [N2], outgoing: [], learners: [N1] };
+  const entries = [
+    commandEntry(1, applyRules('user 1 read *', fixture.machine.access.rules)),
+    { kind: 'membership', index: 2, term: 1, membership } as const,
+  ];
+  fixture.receiveRaft({ ...heartbeat(10, 1), entries }, 10);
+  expect(fixture.loop.access).toBeNull();
+  fixture.receiveRaft({ ...heartbeat(20, 1), entries, leaderCommit: 2 }, 20);
+  fixture.settle(21);
+  expect(fixture.loop.access).toBe(fixture.machine.access);
+});
+
+test('a new leader does not reject a write whose permission the previous leader may have committed', () => {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeFollower(10);
+  const readOnly = commandEntry(1, applyRules('user 1 read *', fixture.machine.access.rules));
+  fixture.receiveRaft({ ...heartbeat(10, 1), entries: [readOnly], leaderCommit: 1 }, 10);
+  const grant = commandEntry(2, applyRules('user 1 readwrite *', fixture.machine.access.rules));
+  fixture.receiveRaft({ ...heartbeat(20, 1), entries: [readOnly, grant], leaderCommit: 1 }, 20);
+  fixture.settle(700);
+  const vote = { from: N2, to: N1, term: 2, granted: true };
+  fixture.receiveRaft({ type: 'preVoteResponse', ...vote, ahead: null }, 700);
+  fixture.receiveRaft({ type: 'voteResponse', ...vote, clusterTime: null }, 700);
+  expect(fixture.loop.view.isLeader).toBe(true);
+  fixture.receiveFromClient(increment(1), 701);
+  fixture.settle(701);
+  expect(fixture.responses()).toEqual([]);
+  expect(fixture.loop.openRequests).toBe(1);
 });

@@ -6,6 +6,7 @@ import { MIN_STEP_US } from '../../../../src/kv/cost/meter.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../../src/kv/rows/memory-options.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
+import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import type { LogWrite } from '../../../../src/raft/contract/io.ts';
 import type { Message } from '../../../../src/raft/contract/message.ts';
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
@@ -18,6 +19,7 @@ import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
 import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
+import { encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import type {
   ClientMessage,
   Operation,
@@ -52,6 +54,13 @@ export function write(id: number, operation: Operation): ClientMessage {
     sequence: 0,
     operation: encodeOperation(operation),
   };
+}
+
+/** An entry of term 1 with one write of the user `root`. */
+export function commandEntry(index: number, operation: Operation): Entry {
+  const sender = { principal: 'user:root', credential: 'root:1' } as const;
+  const request = { ...sender, session: 0n, sequence: 0, operation: encodeOperation(operation) };
+  return { kind: 'command', index, term: 1, data: encodeEnvelope(0, [request]) };
 }
 
 interface FixtureOptions {

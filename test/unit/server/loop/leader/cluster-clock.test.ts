@@ -58,3 +58,13 @@ test('time during which the leader was paused does not count', () => {
   clock.excludeOutage(60_000);
   expect(clock.stamp(60_020)).toBe(120);
 });
+
+test('the timestamps of truncated entries are dropped even if no command replaces them', () => {
+  const clock = new ClusterClock(0, 0);
+  clock.appended(1, 100);
+  clock.appended(2, 600);
+  clock.appended(3, 700);
+  clock.recordLogWrite({ truncateFrom: 2, append: [{ kind: 'noop', index: 2, term: 2, termId: 0 }] });
+  clock.leadershipBegan(2_000, 0);
+  expect(clock.stamp(2_000)).toBe(100);
+});

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ClientMessage, RequestedReadLevel } from '../../../../../src/wire/messages/client-protocol.ts';
-import { get, HEARTBEAT_MS, increment, LoopFixture, N2 } from '../loop-fixture.ts';
+import { put } from '../../../kv/store.ts';
+import { commandEntry, get, HEARTBEAT_MS, heartbeat, increment, LoopFixture, N2 } from '../loop-fixture.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 
@@ -51,6 +52,18 @@ describe('a read with bounded staleness on a follower', () => {
     };
     fixture.receiveRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 1, ...at }, 50);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: 41 }]);
+  });
+
+  it('needs a new read index if its bound has passed while it was queued', () => {
+    const fixture = informed();
+    fixture.receiveFromClient(read(2, { maxStalenessMs: 100 }, fixture.machine.revision + 1), 50);
+    fixture.settle(50);
+    const entries = [commandEntry(1, put('key', 'value'))];
+    fixture.receiveRaft({ ...heartbeat(200, 1), entries, leaderCommit: 1 }, 200);
+    expect(fixture.responses()).toMatchObject([{ id: 1 }]);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 2, index: 1 }, 210);
+    fixture.settle(210);
+    expect(fixture.responses().at(-1)).toMatchObject({ type: 'readResponse', id: 2, ageMs: 11 });
   });
 
   it('reuses the read index of a linearizable read, and requests a new one after half of its bound', () => {

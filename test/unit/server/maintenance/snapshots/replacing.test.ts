@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 
+import { ALL_IN_MEMORY } from '../../../../../src/kv/index.ts';
+import { restoreState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { SingleNode } from './single-node.ts';
-import { instantDisk } from './snapshot-nodes.ts';
+import { instantDisk, leaderAndEmptyFollower } from './snapshot-nodes.ts';
 
 test('a snapshot found corrupt at startup is replaced by one new snapshot that covers all committed entries', async () => {
   const disk = instantDisk();
@@ -23,4 +25,12 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   const made = node.directory.snapshots.manifests.map(({ last }) => last.index);
   expect(made[0]).toBeGreaterThanOrEqual(committed);
   expect(node.logMessages.filter((line) => line === 'created a snapshot')).toHaveLength(1);
+});
+
+test('a node does not start from a snapshot that ends before its log begins', async () => {
+  const { store, machine } = (await leaderAndEmptyFollower()).leader;
+  const options = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY, genesis: null };
+  const restoreWithLogBase = (index: number) => restoreState(store, index, options, () => {});
+  expect((await restoreWithLogBase(machine.appliedIndex)).last.index).toBe(machine.appliedIndex);
+  await expect(restoreWithLogBase(machine.appliedIndex + 1)).rejects.toMatchObject({ code: 'REPAIRING' });
 });
