@@ -28,8 +28,9 @@ export const transactScope: TransactScope = {
     } finally {
       run.isOpen = false;
       openCount -= 1;
-      // Before Node.js 24, an enabled storage slows down every promise of the process.
-      if (openCount === 0) storage.disable();
+      // Before Node.js 24, an enabled storage slows down every promise of the process. `disable` is
+      // experimental, so a later Node.js may lack it.
+      if (openCount === 0) storage.disable?.();
     }
   },
   isInside: (client) => storage.getStore()?.some((run) => run.isOpen && run.client === client) === true,

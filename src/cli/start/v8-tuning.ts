@@ -23,7 +23,7 @@
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { measureMemory } from 'node:vm';
+import vm from 'node:vm';
 
 /**
  * How much bytecode a function executes before V8 optimizes it (`--interrupt-budget`). V8's default is
@@ -85,14 +85,15 @@ export function collectGrpcGarbage(countCalls: () => number): void {
 
 /**
  * Starts a full garbage collection that marks the heap concurrently. Node.js offers that only as a side
- * effect of `measureMemory`; `gc()` would block the event loop for the whole collection.
+ * effect of `measureMemory`; `gc()` would block the event loop for the whole collection. That function is
+ * experimental, so a later Node.js may lack it.
  */
 function startIncrementalCollection(): void {
   // The function's ExperimentalWarning is of no use to an operator.
   // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
   const emitWarning = process.emitWarning;
   process.emitWarning = () => {};
-  measureMemory({ execution: 'eager' }).catch(() => {});
+  vm.measureMemory?.({ execution: 'eager' }).catch(() => {});
   process.emitWarning = emitWarning;
 }
 

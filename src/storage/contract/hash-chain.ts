@@ -14,7 +14,7 @@
  *
  * So a block costs one CRC plus a constant 1.1 µs for the hash.
  */
-import { hash } from 'node:crypto';
+import crypto from 'node:crypto';
 
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
@@ -76,5 +76,8 @@ export function readChainPoint(source: Uint8Array, at: number): ChainPoint | nul
 }
 
 export function truncatedSha256(bytes: Uint8Array): Uint8Array {
-  return hash('sha256', bytes, 'buffer').subarray(0, HASH_BYTES);
+  // `hash` is faster, but experimental, so a later Node.js may lack it.
+  const digest =
+    crypto.hash?.('sha256', bytes, 'buffer') ?? crypto.createHash('sha256').update(bytes).digest();
+  return digest.subarray(0, HASH_BYTES);
 }

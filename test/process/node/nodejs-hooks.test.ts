@@ -1,4 +1,4 @@
-/** Each case changes a private part of Node.js before a node starts, as a later version of Node.js might. */
+/** Each case changes a private or experimental part of Node.js before a node starts, as a later version of Node.js might. */
 import { expect, test } from 'vitest';
 
 import { systemClock } from '../../../src/base/system-clock.ts';
@@ -45,7 +45,7 @@ test.for([
   'the log and the doctor report a Node.js that breaks %s',
   { tags: ['long'] },
   async ([purpose, change]) => {
-    const preload = `data:text/javascript;base64,${btoa(PRELUDE + change)}`;
+    const preload = dataUrl(PRELUDE + change);
     await using cluster = await startCluster({
       nodes: 1,
       env: { NODE_OPTIONS: `--import=${preload}` },
@@ -57,3 +57,33 @@ test.for([
     expect(code).toBe(7);
   },
 );
+
+/** Returns the URL of a copy of a built-in module without one export, so that a named import fails to link. */
+async function moduleWithout(specifier: string, removed: string): Promise<string> {
+  const original: object = await import(specifier);
+  const names = Object.keys(original).filter((name) => name !== removed && name !== 'default');
+  return dataUrl(`
+    const { ${removed}, ...rest } = process.getBuiltinModule('${specifier}');
+    export default rest;
+    export const { ${names.join()} } = rest;`);
+}
+
+function dataUrl(code: string): string {
+  return `data:text/javascript;base64,${btoa(code)}`;
+}
+
+test('a node starts on a Node.js that lacks the optional experimental APIs', async () => {
+  const urls = {
+    'node:async_hooks': await moduleWithout('node:async_hooks', 'createHook'),
+    'node:crypto': await moduleWithout('node:crypto', 'hash'),
+    'node:util': await moduleWithout('node:util', 'styleText'),
+    'node:vm': await moduleWithout('node:vm', 'measureMemory'),
+  };
+  const hooks = dataUrl(
+    `export const resolve = (name, _, next) => next(${JSON.stringify(urls)}[name] ?? name);`,
+  );
+  const preload = dataUrl(`process.getBuiltinModule('node:module').register('${hooks}');`);
+  await using cluster = await startCluster({ nodes: 1, env: { NODE_OPTIONS: `--import=${preload}` } });
+  const [node = expect.unreachable('one node')] = cluster.nodes;
+  expect(await quorate(['put', 'key', 'value', '--endpoints', node.client])).toMatchObject({ code: 0 });
+});
