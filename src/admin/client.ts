@@ -83,7 +83,7 @@ export type ArgumentsOf<Name extends RouteName> = ParamsInput<Routes[Name]['para
 const RESPONSE_MARGIN_MS = 500;
 const RETRY_DELAY_MS = 200;
 /** Longer than the interval of a node's interim responses, and half the shortest idle timeout of a backup. */
-const LIVENESS_POLL_MS = 1_500;
+export const LIVENESS_POLL_MS = 1_500;
 /**
  * Ten minutes. A limit is needed because a load balancer may send the polls to another node than the
  * download.

@@ -17,7 +17,7 @@ const MAX_IN_FLIGHT = 1_000;
  * TTL of the lease that deletes the drill's test keys if this process dies. It must be longer than a
  * failover.
  */
-const TTL_MS = 10_000;
+export const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
 
 export interface LostAndDuplicateWrites {

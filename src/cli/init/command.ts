@@ -11,7 +11,7 @@ import { envFlag, parseDuration } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longer than for other commands, because `init` is often run while the nodes are still starting. */
-const TIMEOUT_MS = 30_000;
+export const TIMEOUT_MS = 30_000;
 
 export function addInitCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('init')).addOption(

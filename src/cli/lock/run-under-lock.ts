@@ -133,7 +133,7 @@ function lockLostError({ aborted, reason }: AbortSignal): QuorateError {
  * Interval between checks of the cluster. It is longer than a failover, so that most failovers print no
  * notice.
  */
-const POLL_INTERVAL_MS = 3_000;
+export const POLL_INTERVAL_MS = 3_000;
 
 /** Checks the cluster periodically until it has printed its notice or is disposed of. */
 class WriteOutageNotice implements Disposable {

@@ -40,7 +40,7 @@ const POLL_INTERVAL_MS = 200;
  * How long `member add` waits for the new node to appear, before it tells the user to start it. A running
  * node asks to join every second.
  */
-const JOIN_WAIT_MS = 5_000;
+export const JOIN_WAIT_MS = 5_000;
 export type NoticePrinter = (line: string, kind: 'warning' | 'progress') => void;
 
 const JOINING_NOTICE =

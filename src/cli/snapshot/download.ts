@@ -8,7 +8,7 @@ import { nodeClient } from '../cluster/node-client.ts';
  * Minimum idle timeout of a snapshot's download. While a node prepares the snapshot, it sends only one
  * interim response per second. A shorter timeout could expire between two of them.
  */
-const MIN_IDLE_TIMEOUT_MS = 3_000;
+export const MIN_IDLE_TIMEOUT_MS = 3_000;
 
 export interface DownloadOptions {
   readonly connection: ConnectionSettings;

@@ -52,7 +52,7 @@ const MAX_RETRY_DELAY_MS = 4_000;
  * The shortest timeout of each request after one has timed out. On very slow disks, a write waits for two
  * syncs of 5 s.
  */
-const SLOW_TIMEOUT_MS = 15_000;
+export const SLOW_TIMEOUT_MS = 15_000;
 
 export async function keepRegistered(
   context: CoordinationContext,

@@ -27,7 +27,7 @@ interface Subscription {
 }
 
 /** Longer than a failover, and than the default timeout, so that a failed `connect` does not also warn. */
-const WARN_AFTER_MS = 6_000;
+export const WARN_AFTER_MS = 6_000;
 
 export class ServiceListeners {
   readonly #platform: Platform;

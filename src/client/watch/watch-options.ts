@@ -128,7 +128,7 @@ const MIN_PROGRESS_MS = 100;
  * An idle watch resumes from its last progress report, which must be well within the default history
  * retention.
  */
-const MAX_PROGRESS_MS = 60_000;
+export const MAX_PROGRESS_MS = 60_000;
 
 export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
   checkOptionNames('watch', options);

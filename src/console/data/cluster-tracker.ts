@@ -54,7 +54,7 @@ interface PollState {
 }
 
 /** How long the page waits for all nodes to report a change of leader. It covers a second round of polls. */
-const LEADER_CHANGE_GRACE_MS = 1_500;
+export const LEADER_CHANGE_GRACE_MS = 1_500;
 
 interface ReceivedStatus {
   readonly report: NodeStatus;

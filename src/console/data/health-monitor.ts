@@ -7,7 +7,7 @@ import { EventHistory } from './event-history.ts';
 import { toEventsReport } from './events-report.ts';
 import { type NodeHttpClient, ORIGIN_NODE, type PollResult } from './node-http-client.ts';
 
-const POLL_INTERVAL_MS = 1_000;
+export const POLL_INTERVAL_MS = 1_000;
 /** How long the page waits for a relayed response before it also asks the member itself. */
 const RELAY_WAIT_MS = 300;
 

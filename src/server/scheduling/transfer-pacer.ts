@@ -13,7 +13,7 @@ import type { Clock, Millis } from '../../base/clock.ts';
 
 const SLICE_MS = 8;
 /** Shorter than the delay that the receiver of a snapshot takes for a congested link (transfer-parts.ts). */
-const MAX_PAUSE_MS = 20;
+export const MAX_PAUSE_MS = 20;
 /**
  * A little more than an idle cluster needs for a write, so that one write after another earns the longest
  * pause.

@@ -26,7 +26,7 @@ import { type LinkTuning, linkTuning } from './link-tuning.ts';
 import { groupAddressesByPeer, type PeerLinksOptions } from './peer-links-types.ts';
 
 /** The pause between two requests to the same node. Retrying sooner would only get the same rejection. */
-const PAUSE_MS = 1_000;
+export const PAUSE_MS = 1_000;
 
 export interface JoinRequesterHandlers {
   /** Called when a peer reports that this node is a member of its cluster. */

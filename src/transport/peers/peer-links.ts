@@ -74,7 +74,7 @@ const REMOVAL_DELAY_HEARTBEATS = 20;
 /**
  * How long a rejected handshake is reported. A peer that still runs is rejected again several times a second.
  */
-const REJECTION_REPORT_MS = 3_000;
+export const REJECTION_REPORT_MS = 3_000;
 
 export class PeerLinks {
   readonly #options: PeerLinksOptions;

@@ -1,7 +1,7 @@
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { LinkWarning } from './peer-links-types.ts';
 
-const REPEAT_MS = 30_000;
+export const REPEAT_MS = 30_000;
 /**
  * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because
  * untrusted senders can cause any number of different warnings.

@@ -22,7 +22,7 @@ export function isRenewal(operation: Bytes): boolean {
 }
 
 /** A renewal is urgent if its holder has no more than this time left, which is enough for a failover. */
-const URGENT_RENEWAL_MS = 2_000;
+export const URGENT_RENEWAL_MS = 2_000;
 const RENEWAL_DELAY_FRACTION = 1 / 8;
 const MAX_RENEWAL_DELAY_MS = 500;
 

@@ -6,8 +6,8 @@
 import type { Millis } from '../../../base/clock.ts';
 
 /** Responses within this time share a record. The records span more than the default timeout. */
-const RESOLUTION_MS = 50;
-const MAX_RECORDS = 128;
+export const RESOLUTION_MS = 50;
+export const MAX_RECORDS = 128;
 
 export class QueueProgress {
   /** Both times increase from each record to the next. */

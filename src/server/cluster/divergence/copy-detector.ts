@@ -13,7 +13,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 /** A member that has moved, or has just connected, stops asking well before this. */
 const CONFIRM_MS: Millis = 5_000;
 /** A copy asks every second. After this long without a request, it has stopped. */
-const FORGET_MS: Millis = 3_000;
+export const FORGET_MS: Millis = 3_000;
 
 export interface NodeCopy {
   readonly id: string;

@@ -69,7 +69,7 @@ export interface JoinSchedulerEffects {
  * The wait is extended to twice `everyMs` if that is longer. A few reports may be a false alarm: a peer's
  * connection to a dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts).
  */
-const DUPLICATE_CONFIRM_MS: Millis = 5_000;
+export const DUPLICATE_CONFIRM_MS: Millis = 5_000;
 const DUPLICATE_RESET_MS: Millis = 3_000;
 
 /**
@@ -79,7 +79,7 @@ const DUPLICATE_RESET_MS: Millis = 3_000;
 const CHOOSE_INTERVAL_MS: Millis = 500;
 
 /** How long a rejected certificate is reported. A peer that keeps it is rejected again every second. */
-const REJECTION_REPORT_MS: Millis = 3_000;
+export const REJECTION_REPORT_MS: Millis = 3_000;
 
 export class JoinScheduler {
   readonly #links: PeerLinksOptions;

@@ -66,10 +66,10 @@ import type { MemberDirectory } from './member-directory.ts';
 import { RequestAuditor } from './request-auditor.ts';
 
 /**
- * Clients send something at least every few seconds. A client that sends nothing for this long is
+ * The SDK pings at least every `MAX_PING_INTERVAL_MS`. A client that sends nothing for this long is
  * disconnected.
  */
-const IDLE_TIMEOUT_MS = 30_000;
+export const IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * A lease renewal that arrives this soon after the response to another one is treated as urgent. Its client

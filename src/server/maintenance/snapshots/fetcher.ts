@@ -29,12 +29,12 @@ import { PartAssembler } from './transfer-parts.ts';
  * `requestSnapshot`. While it needs entries that the leader has compacted, each heartbeat from the leader
  * causes such a call.
  */
-const BEHIND_EXPIRY_MS = 1_000;
+export const BEHIND_EXPIRY_MS = 1_000;
 /**
  * If nothing arrives for this long, the snapshot is requested again. This timeout is longer than the pauses
  * of a rate-limited sender.
  */
-const REQUEST_TIMEOUT_MS = 5_000;
+export const REQUEST_TIMEOUT_MS = 5_000;
 
 export interface FetcherOptions {
   readonly store: SnapshotStore;

@@ -16,7 +16,7 @@ import type { HttpExchange } from './exchange.ts';
  * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this
  * interval, to show a client that has asked for it that the request is still in progress.
  */
-const KEEP_ALIVE_MS = 1_000;
+export const KEEP_ALIVE_MS = 1_000;
 
 export async function serveBackup({ response, url, admin, caller }: HttpExchange): Promise<void> {
   const { local, timeoutMs, everyMs = null, confirms } = parseQuery(ROUTES.snapshot.params, url.searchParams);

@@ -6,7 +6,7 @@
 /**
  * A job repeats its failure every few seconds. That of a job that has stopped is forgotten after this time.
  */
-const FAILURE_RETENTION_MS = 60_000;
+export const FAILURE_RETENTION_MS = 60_000;
 
 export class BackupJobs {
   #archived: { readonly index: number; readonly atMs: number } | null = null;

@@ -129,7 +129,7 @@ export class RecentEvents {
  * How long the node's status keeps showing that two processes use the same node id. While the conflict lasts,
  * the transport repeats its warning every 30 s, which restarts this time.
  */
-const DUPLICATE_EXPIRY_MS = 60_000;
+export const DUPLICATE_EXPIRY_MS = 60_000;
 
 /** Collects warnings about connections for the node's status. */
 class LinkWarningLog {
