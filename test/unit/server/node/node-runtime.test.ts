@@ -84,3 +84,14 @@ test('a failed log write fails the node, and its entries never count as durable'
   expect(node.failures).toMatchObject([{ code: 'IO_FAILED' }]);
   expect(raft.status().durableIndex).toBe(0);
 });
+
+test('a state that was marked as wrong stays quarantined after a restart', async () => {
+  const disk = instantDisk();
+  const before = await SingleNode.open(VOTERS, disk);
+  await before.directory.markSnapshotsUntrusted('its state differs');
+  await stopGracefully(before);
+
+  const { lifecycle } = await SingleNode.open(VOTERS, disk);
+  expect(lifecycle.repairReason).toEqual(expect.stringContaining('its state differs'));
+  expect(lifecycle.runtime).toBeNull();
+});

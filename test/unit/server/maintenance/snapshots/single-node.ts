@@ -133,7 +133,7 @@ export class SingleNode {
     await directory.saveGenesis(genesis);
     const node = new SingleNode(directory, genesis, clock);
     node.lifecycle.open();
-    await node.until(() => node.lifecycle.runtime !== null);
+    await node.until(() => node.lifecycle.runtime !== null || node.lifecycle.repairReason !== null);
     return node;
   }
 
