@@ -87,10 +87,8 @@ export type StepFailure =
   | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
   /** A step of a transaction changes a key that an earlier step has already changed. */
   | { readonly code: 'DUPLICATE_KEY' }
-  /**
-   * The earlier comparisons and steps of the transaction have read more than `limit` bytes of stored data.
-   */
-  | { readonly code: 'TOO_MANY_OPERATIONS'; readonly limit: number }
+  /** The transaction reads more stored data than `limit`, which is in bytes unless `unit` is present. */
+  | { readonly code: 'TOO_MANY_OPERATIONS'; readonly limit: number; readonly unit?: 'keys' }
   /** The result exceeds `limit` bytes: the size limit for one response, or the room that its session has. */
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 

@@ -48,8 +48,8 @@ export function errorFromFailure(failure: Failure): QuorateError {
       });
     }
     case 'TOO_MANY_OPERATIONS': {
-      const { limit } = failure;
-      return new QuorateError('TOO_MANY_OPERATIONS', `the transaction reads more than ${limit} bytes`, {
+      const { limit, unit = 'bytes' } = failure;
+      return new QuorateError('TOO_MANY_OPERATIONS', `the transaction reads more than ${limit} ${unit}`, {
         details: { limit, hint: 'compare or scan fewer or smaller ranges' },
       });
     }

@@ -128,6 +128,10 @@ export function toEtcdError(error: unknown): EtcdError {
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL') {
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
   }
+  // etcd has no read limits, and its message for too many operations would point to the wrong limit.
+  if (error.code === 'TOO_MANY_OPERATIONS' && error.details.at !== undefined) {
+    return new EtcdError(GRPC.INVALID_ARGUMENT, `etcdserver: ${error.message}`);
+  }
   const known = ETCD_ERROR_BY_CODE[error.code];
   return known === undefined ? new EtcdError(GRPC.UNKNOWN, `etcdserver: ${error.message}`) : etcdError(known);
 }

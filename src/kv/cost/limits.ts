@@ -1,6 +1,6 @@
 /**
  * The limits of a state machine. They must be the same on every node, because they decide which requests are
- * rejected.
+ * rejected. Changing one changes how a log replays, and so requires new format versions.
  */
 export interface StateLimits {
   /** The size of one response (ops/response-size.ts). A response's only record does not count. */
@@ -10,6 +10,11 @@ export interface StateLimits {
    * read.
    */
   readonly maxTxnReadBytes: number;
+  /**
+   * A transaction that has examined this many keys (`WorkCounters.readKeys`) fails at the next key of a
+   * compared range, or at its next read of an earlier revision.
+   */
+  readonly maxTxnReadKeys: number;
   /** sessions/session-table.ts explains these four. */
   readonly maxSessions: number;
   readonly maxUnacknowledged: number;
@@ -20,6 +25,7 @@ export interface StateLimits {
 export const STATE_LIMITS: StateLimits = {
   maxResponseBytes: 8 << 20,
   maxTxnReadBytes: 256 << 20,
+  maxTxnReadKeys: 250_000,
   maxSessions: 10_000,
   maxUnacknowledged: 1_024,
   maxSessionBytes: 1 << 20,

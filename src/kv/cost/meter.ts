@@ -45,6 +45,7 @@ const READ_RECORD_BYTES = 64;
 /** What the applied entries, or one query, have done. */
 export class WorkCounters {
   readBytes = 0;
+  readKeys = 0;
   /** The number of changes of records, leases and sessions. */
   writes = 0;
 }
@@ -101,6 +102,7 @@ export class WorkMeter {
    */
   countRead(bytes: number): void {
     this.#tally.readBytes += READ_RECORD_BYTES + bytes;
+    this.#tally.readKeys += 1;
     this.#workUs += COST_US.row;
   }
 

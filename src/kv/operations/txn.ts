@@ -10,6 +10,7 @@ import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { declaredKeyAccessesOf, hasDynamicKeys, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type {
+  Compare,
   Failure,
   FailureResponse,
   QueryResult,
@@ -23,7 +24,7 @@ import type {
   WriteResponse,
 } from '../contract/operation-and-query-types.ts';
 import type { PageLimits } from '../contract/request.ts';
-import { COST_US } from '../cost/meter.ts';
+import { COST_US, type WorkCounters } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { KeyHistory } from '../history/history.ts';
@@ -107,25 +108,55 @@ interface TxnContext {
   readonly view: ReadView;
   readonly executor: StepExecutor;
   readonly budget: ResponseBudget;
-  /** The meter's count of read bytes when the transaction began. */
-  readonly readBytesBefore: number;
+  /** The meter's counters when the transaction began. */
+  readonly before: Pick<WorkCounters, 'readBytes' | 'readKeys'>;
 }
 
 function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Generator<unknown, TxnOutcome> {
   const budget = new ResponseBudget(view.limits);
-  const context = { view, executor, budget, readBytesBefore: view.meter.tally.readBytes };
+  const { readBytes, readKeys } = view.meter.tally;
+  const context = { view, executor, budget, before: { readBytes, readKeys } };
   const plan = yield* selectTxnBranches(txn, '', context);
   return 'code' in plan ? plan : yield* runTxnSteps(plan, '', context);
 }
 
 /**
  * Returns a failure if the transaction has read too much to read more. All other writes wait for it, and
- * thousands of comparisons of one large range would take hours. The first comparison of a range may have any
- * size.
+ * thousands of comparisons of one large range would take hours.
  */
-function checkReadLimit({ view: { meter, limits }, readBytesBefore }: TxnContext): StepFailure | null {
+function checkByteLimit({ view: { meter, limits }, before }: TxnContext): StepFailure | null {
   const limit = limits.maxTxnReadBytes;
-  return meter.tally.readBytes - readBytesBefore > limit ? { code: 'TOO_MANY_OPERATIONS', limit } : null;
+  return meter.tally.readBytes - before.readBytes > limit ? { code: 'TOO_MANY_OPERATIONS', limit } : null;
+}
+
+/** Like `checkByteLimit`, but also limits keys, because the byte limit allows millions of small ones. */
+function checkKeyAndByteLimits(context: TxnContext): StepFailure | null {
+  const { meter, limits } = context.view;
+  const limit = limits.maxTxnReadKeys;
+  if (meter.tally.readKeys - context.before.readKeys < limit) return checkByteLimit(context);
+  return { code: 'TOO_MANY_OPERATIONS', limit, unit: 'keys' };
+}
+
+/** A read of the current state returns every key that it examines, so the response size limits its keys. */
+function checkReadStep({ type }: Read, context: TxnContext): StepFailure | null {
+  return type === 'historical' ? checkKeyAndByteLimits(context) : checkByteLimit(context);
+}
+
+/** Returns whether the comparison holds, or a failure if it reaches a read limit before that is known. */
+function* compareWithinLimits(
+  compare: Compare,
+  context: TxnContext,
+): Generator<unknown, boolean | StepFailure> {
+  const { records, meter } = context.view;
+  const work = evaluateCompare(records, compare);
+  if (typeof work === 'boolean') return work;
+  for (;;) {
+    const { done, value } = work.next();
+    if (done === true) return value;
+    const failure = checkKeyAndByteLimits(context);
+    if (failure !== null) return failure;
+    if (meter.isStepFull) yield;
+  }
 }
 
 function* selectTxnBranches(
@@ -133,15 +164,16 @@ function* selectTxnBranches(
   path: string,
   context: TxnContext,
 ): Generator<unknown, TxnPlan | TxnFailure> {
-  const { records, meter } = context.view;
+  const { meter } = context.view;
   let branch: TxnPlan['branch'] = 'do';
   for (const [number, compare] of txn.when.entries()) {
     if (number > 0 && meter.isStepFull) yield;
     meter.charge(COST_US.row);
-    const cause = checkReadLimit(context);
-    if (cause !== null) return { code: 'TXN_FAILED', at: `${path}when[${number}]`, cause };
-    const holds = evaluateCompare(records, compare);
-    if (typeof holds === 'boolean' ? holds : yield* holds) continue;
+    const outcome = checkByteLimit(context) ?? (yield* compareWithinLimits(compare, context));
+    if (typeof outcome !== 'boolean') {
+      return { code: 'TXN_FAILED', at: `${path}when[${number}]`, cause: outcome };
+    }
+    if (outcome) continue;
     branch = 'otherwise';
     break;
   }
@@ -176,7 +208,7 @@ function* runTxnSteps(plan: TxnPlan, path: string, context: TxnContext): Generat
     }
     const rest = executor.takeRest();
     if (rest !== null) yield* rest;
-    const tooMuch = isRead(step) ? checkReadLimit(context) : null;
+    const tooMuch = isRead(step) ? checkReadStep(step, context) : null;
     if (tooMuch !== null) return { code: 'TXN_FAILED', at, cause: tooMuch };
     const work = executor.perform(step);
     const done = 'next' in work ? yield* work : work;

@@ -15,8 +15,8 @@ interface FieldCompare extends Compare {
 const NO_KEY = new Uint8Array(0);
 
 /**
- * Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields per
- * key.
+ * Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields
+ * before each key.
  */
 export function evaluateCompare(
   records: RecordTable,
@@ -42,8 +42,8 @@ function* evaluateForRange(records: RecordTable, compare: FieldCompare): Generat
   const range = toLatin1Range(compare.target);
   if (records.count(range) === 0) return evaluateForMissingKey(compare);
   for (const text of records.eachKey(range)) {
-    if (!evaluateForKey(records, text, compare)) return false;
     yield;
+    if (!evaluateForKey(records, text, compare)) return false;
   }
   return true;
 }

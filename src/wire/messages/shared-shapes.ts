@@ -274,7 +274,7 @@ const stepFailures = {
   DUPLICATE_KEY: { tag: 6, fields: {} },
   LEASE_NOT_FOUND: { tag: 12, fields: { lease: int64 } },
   RESULT_TOO_LARGE: { tag: 15, fields: { limit: count } },
-  TOO_MANY_OPERATIONS: { tag: 27, fields: { limit: count } },
+  TOO_MANY_OPERATIONS: { tag: 27, fields: { limit: count, unit: optionalTrailing(enumShape('keys')) } },
   PERMISSION_DENIED: { tag: 20, fields: {} },
   FENCED: { tag: 16, fields: { current: nullable(count) } },
 };

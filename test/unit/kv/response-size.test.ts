@@ -88,3 +88,57 @@ test('a transaction that has read too much fails at its next comparison or read,
   );
   expect(store.response({ ...txn([write]), when: [compare] })).toMatchObject({ results: [{ value: 1n }] });
 });
+
+describe('a transaction that may read four keys', () => {
+  const exists = { target: ALL, operator: '>', operand: { type: 'version', number: 0 } } as const;
+  const write = { type: 'increment', key: bytes('n'), by: 1n } as const;
+  const count = {
+    type: 'scan',
+    range: ALL,
+    limit: 0,
+    reverse: false,
+    keysOnly: true,
+    countOnly: true,
+  } as const;
+  const pastCount = { type: 'historical', revision: 0, read: count } as const;
+  const guarded = { ...txn([write]), when: [exists] };
+  const limits = { ...STATE_LIMITS, maxTxnReadKeys: 4, maxTxnReadBytes: MIB };
+  const storeOf = (keys: number, valueBytes = 0): Store => {
+    const store = new Store(createStateMachine(limits));
+    store.run(...Array.from({ length: keys }, (_, at) => putOf(`k${at}`, new Uint8Array(valueBytes))));
+    return store;
+  };
+
+  test.each([
+    { keys: 5, at: 'when[0]', operation: guarded },
+    { keys: 3, at: 'when[1]', operation: { ...guarded, when: [exists, exists] } },
+    { keys: 3, at: 'do[0].when[0]', operation: { ...guarded, do: [guarded] } },
+    { keys: 4, at: 'do[2]', operation: txn([write, pastCount, pastCount]) },
+  ])('fails at $at with $keys keys, and writes nothing', ({ keys, at, operation }) => {
+    const store = storeOf(keys);
+    const cause = { code: 'TOO_MANY_OPERATIONS', limit: 4, unit: 'keys' };
+    expect(store.response(operation)).toMatchObject({ failure: { at, cause } });
+    expect(store.response(write)).toMatchObject({ value: 1n });
+  });
+
+  test('can compare four keys, and then count and delete them', () => {
+    const when = [exists, { ...exists, operand: { type: 'count', number: 0 } }] as const;
+    const deletion = { type: 'delete', target: ALL, conditions: [], returnPrevious: false } as const;
+    expect(storeOf(4).response({ ...txn([count, deletion]), when })).toMatchObject({
+      results: [{ count: 4 }, { deleted: 4 }],
+    });
+  });
+
+  test('can compare a larger range if an early key decides the result', () => {
+    expect(storeOf(5).response({ ...guarded, when: [{ ...exists, operator: '=' }] })).toMatchObject({
+      succeeded: false,
+    });
+  });
+
+  test('reaches the byte limit within its first range', () => {
+    const when = [{ ...exists, operand: { type: 'value', value: bytes('') } }] as const;
+    expect(storeOf(2, MIB).response({ ...guarded, when })).toMatchObject({
+      failure: { at: 'when[0]', cause: { limit: MIB } },
+    });
+  });
+});

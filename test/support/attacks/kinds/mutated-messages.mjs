@@ -7,7 +7,7 @@ import { Random } from '../../random.mjs';
 import { mutatedFrame, mutatedRequest } from '../mutations.mjs';
 
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
-const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v5' };
+const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v6' };
 const LANES = 8;
 const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */
