@@ -430,7 +430,7 @@ export class NodeLoop {
     this.#shutdown?.finishIfDrained(now);
     this.#tap?.turned();
     const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
-    return isBusy ? now : Math.max(now, this.timers.nextAt);
+    return isBusy ? now : Math.max(now, Math.min(this.timers.nextAt, scheduler.nextAt));
   }
 
   /**

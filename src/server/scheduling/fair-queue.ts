@@ -9,7 +9,7 @@
  *   principal b   b1 and b2, on two connections    b1 is taken in the next turn of its principal, b2 a turn later
  *
  * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken
- * items, not on the number of waiting items.
+ * items and of skipped owners, not on the number of waiting items.
  */
 import { RoundRobin } from './round-robin.ts';
 
@@ -95,21 +95,35 @@ export class FairQueue<T> {
   /**
    * Removes and returns the priority items at the head of each queue, and other items up to `budgetBytes` in
    * total. The last item may exceed that limit. If `budgetBytes` is 0 or less, only priority items are
-   * returned.
+   * returned. An item without priority for which `mustWait` is true stays queued, as do the later items of its
+   * owner.
    */
-  take(budgetBytes: number): readonly T[] {
+  take(budgetBytes: number, mustWait: (item: T) => boolean = () => false): readonly T[] {
     if (this.#length === 0) return [];
-    if (this.#turns.size === 0 && this.#incomingFitsBudget(budgetBytes)) return this.takeAll();
+    if (this.#turns.size === 0 && this.#incomingFitsBudget(budgetBytes) && !this.#incoming.some(mustWait)) {
+      return this.takeAll();
+    }
     this.#enqueueIncoming();
     if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
     const taken = this.#takePriorityItems();
     let leftBytes = budgetBytes;
-    while (leftBytes > 0 && this.#turns.size > 0) {
-      for (const item of this.#takeFromNextQueue(leftBytes)) {
+    const { isObsolete, weightOf } = this.#options;
+    const skipped: { readonly queue: OwnerQueue<T>; readonly weight: number }[] = [];
+    while (leftBytes > 0) {
+      const queue = this.#turns.next();
+      if (queue === undefined) break;
+      const [first] = queue.items;
+      if (first !== undefined && !isObsolete(first) && mustWait(first)) {
+        this.#turns.delete(queue.principal, queue);
+        skipped.push({ queue, weight: weightOf(first) });
+        continue;
+      }
+      for (const item of this.#takeFromQueue(queue, leftBytes, mustWait)) {
         taken.push(item);
         leftBytes -= this.#options.bytesOf(item);
       }
     }
+    for (const { queue, weight } of skipped) this.#turns.add(queue.principal, weight, queue);
     return taken;
   }
 
@@ -202,10 +216,8 @@ export class FairQueue<T> {
    * to the back of its principal's queues. The principal moves to the back too if it has used up its
    * consecutive turns.
    */
-  #takeFromNextQueue(budgetBytes: number): readonly T[] {
+  #takeFromQueue(queue: OwnerQueue<T>, budgetBytes: number, mustWait: (item: T) => boolean): readonly T[] {
     const { isObsolete, bytesOf, staysWith } = this.#options;
-    const queue = this.#turns.next();
-    if (queue === undefined) return [];
     this.#turns.charge(queue.principal, QUANTUM_BYTES);
     const taken: T[] = [];
     let leftBytes = budgetBytes;
@@ -215,7 +227,7 @@ export class FairQueue<T> {
       if (!isObsolete(item)) {
         const bytes = bytesOf(item);
         const before = taken.at(-1);
-        const isLate = leftBytes <= 0 || bytes > queue.creditBytes;
+        const isLate = leftBytes <= 0 || bytes > queue.creditBytes || mustWait(item);
         if (isLate && (before === undefined || !staysWith(item, before))) break;
         queue.creditBytes -= bytes;
         leftBytes -= bytes;

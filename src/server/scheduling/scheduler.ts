@@ -10,6 +10,7 @@ import type { Millis } from '../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
 import { Lane, type LaneBudget, type LaneObserver } from './lane.ts';
+import { NEVER } from './timer-queue.ts';
 
 type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
@@ -57,6 +58,8 @@ const MIN_BUDGET_SCALE = 1 / 8;
  * speed.
  */
 const BUDGET_GROWTH = 1 / 16;
+/** The most that one request is charged for blocking, so that its principal's next one does not time out. */
+const MAX_BLOCKING_CHARGE_MS: Millis = 1_000;
 /** Encoding and sending this many bytes of a response takes a microsecond. */
 export const RESPONSE_BYTES_PER_US = 256;
 
@@ -90,6 +93,8 @@ export class Scheduler {
   #mayHaveTasks = false;
   #hasRenewedReads = false;
   #now: Millis = 0;
+  /** When the debt of each principal ends (`chargeBlocking`). */
+  readonly #debtEndsAt = new Map<Principal, Millis>();
 
   constructor({ clock, weights, hasMemoryFor, budgets }: SchedulerOptions) {
     const turn = { ...TURN_BUDGETS, ...budgets };
@@ -104,7 +109,7 @@ export class Scheduler {
     const isBlocked = (principal: Principal): boolean => !hasMemoryFor(principal);
     this.reads = new Lane({ budget: turn.reads, weights, isBlocked, observer });
     this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked, observer });
-    this.longReads = new Lane({ budget: turn.longReads, weights, observer });
+    this.longReads = new Lane({ budget: turn.longReads, weights, isBlocked: this.isInDebt, observer });
     this.#queuing = [this.background, this.notify, this.reads, this.catchUp, this.longReads];
     this.setBudgetScale(MIN_BUDGET_SCALE);
   }
@@ -119,10 +124,34 @@ export class Scheduler {
     return this.#mayHaveTasks && this.#queuing.some(({ hasWork }) => hasWork);
   }
 
+  /** When the next debt ends, so that the loop must run again; `NEVER` if no principal is in debt. */
+  get nextAt(): Millis {
+    return this.#debtEndsAt.size === 0 ? NEVER : Math.min(...this.#debtEndsAt.values());
+  }
+
+  /**
+   * Charges a principal for a long read or long write that has kept entries from being applied from `since`
+   * until now. The principal is then in debt for the same time, which leaves half of the time to the others.
+   */
+  chargeBlocking(principal: Principal, since: Millis): void {
+    const chargeMs = Math.min(this.#now - since, MAX_BLOCKING_CHARGE_MS);
+    if (chargeMs > 0) {
+      this.#debtEndsAt.set(principal, (this.#debtEndsAt.get(principal) ?? this.#now) + chargeMs);
+    }
+  }
+
+  /** Whether the principal's long reads and long writes must wait. Its other requests need not. */
+  readonly isInDebt = (principal: Principal): boolean => this.#debtEndsAt.has(principal);
+
   /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
   beginTurn(now: Millis, pausedMs: Millis = 0): void {
     this.#adaptBudgets(pausedMs);
     this.#now = now;
+    for (const [principal, endsAt] of this.#debtEndsAt) {
+      if (endsAt > now) continue;
+      this.#debtEndsAt.delete(principal);
+      this.longReads.wake();
+    }
     this.#mayHaveTasks &&= this.#queuing.some(({ isEmpty }) => !isEmpty);
     this.#hasRenewedReads = !this.#mayHaveTasks;
     if (!this.#hasCharges && !this.#mayHaveTasks) return;

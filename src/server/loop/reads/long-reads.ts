@@ -1,5 +1,5 @@
 /**
- * Runs reads that may take long: transactions, which compare any number of keys, and reads of earlier
+ * Runs reads that may take long: transactions, which may compare many keys, and reads of earlier
  * revisions. A long read is spread over several event-loop turns. Only one runs at a time, and clients are
  * served round-robin. No entries are applied during a long read, so that it sees a single state. Linearizable
  * reads that need those entries wait too.
@@ -9,6 +9,9 @@
  *
  *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
  *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
+ *
+ * If entries had to wait, the read's principal gets no long read for all of that time, even once they are
+ * applied (`Scheduler.chargeBlocking`). Otherwise each write of a sequential writer would wait for a whole read.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
@@ -24,8 +27,8 @@ import { ReadQueues } from './read-queues.ts';
  */
 const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
 /**
- * The longest time that a long read may keep entries from being applied. Comparing a million keys takes about
- * two seconds, and writes time out after five by default.
+ * The longest time that a long read may keep entries from being applied. Writes time out after five seconds
+ * by default.
  */
 const MAX_APPLY_BLOCK_MS: Millis = 4_000;
 /**
@@ -48,7 +51,7 @@ export interface LongRead {
 }
 
 export class LongReads {
-  readonly #lanes: Pick<Scheduler, 'reads' | 'longReads'>;
+  readonly #lanes: Pick<Scheduler, 'reads' | 'longReads' | 'chargeBlocking'>;
   readonly #machine: Pick<StateMachine, 'workUs'>;
   readonly #waiting: ReadQueues;
   #current: LongRead | null = null;
@@ -69,7 +72,7 @@ export class LongReads {
    */
   constructor(
     machine: Pick<StateMachine, 'workUs'>,
-    lanes: Pick<Scheduler, 'reads' | 'longReads'>,
+    lanes: Pick<Scheduler, 'reads' | 'longReads' | 'chargeBlocking'>,
     resubmit: (request: ReadRequest) => void,
   ) {
     this.#machine = machine;
@@ -123,7 +126,7 @@ export class LongReads {
     const isTooLong = this.#blocksApplySince !== null && now - this.#blocksApplySince > MAX_APPLY_BLOCK_MS;
     if (this.#current !== null && (isTooLong || entries.waitingBytes > MAX_ENTRIES_BYTES)) {
       this.#waiting.push(this.#current.request);
-      this.#endCurrentRead();
+      this.#endRead(this.#current);
     }
     this.#continueCurrentRead();
     const isYielding = now < this.#yieldsUntil && entries.isBehind;
@@ -142,10 +145,11 @@ export class LongReads {
     const spent = this.#runSlice(read, longReads.remainingUs(principal));
     if (spent.responseUs !== null) longReads.charge(principal, spent.workUs + spent.responseUs);
     else if (!read.request.settled) return longReads.charge(principal, longReads.maxUs);
-    this.#endCurrentRead();
+    this.#endRead(read);
   }
 
-  #endCurrentRead(): void {
+  #endRead({ request }: LongRead): void {
+    if (this.#blocksApplySince !== null) this.#lanes.chargeBlocking(request.principal, this.#begunAt);
     this.#current = null;
     this.#blocksApplySince = null;
     this.#yieldsUntil = this.#now + (this.#now - this.#begunAt);

@@ -3,12 +3,15 @@
  * compare or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all
  * later entries wait for it. So until it is applied, the leader appends no puts, increments, transactions or
  * other long writes. They wait in a queue that serves clients round-robin (`FairQueue`), so one client's long
- * writes cannot starve the other clients.
+ * writes cannot starve the other clients. The time that applying a long write takes is charged to its
+ * principal, whose next long write waits equally long (`Scheduler.chargeBlocking`).
  *
  * Many shorter writes add up to the same delay, so the leader also limits the estimated work of all unapplied
  * entries.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
+import type { Principal } from '../../../kv/contract/principal.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { isWrite } from '../../../ops/index.ts';
 import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys.ts';
@@ -24,6 +27,7 @@ import {
 } from '../../../wire/operations/header.ts';
 import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
 import type { Proposal, ProposalOrigin } from './proposal.ts';
 
 /**
@@ -80,25 +84,39 @@ export function mayAffectManyKeys(operation: Bytes): boolean {
 function hasRange(step: Operation | TxnStep): boolean {
   if (step.type === 'txn') {
     return (
-      step.when.some(({ target }) => target.end !== null) || [...step.do, ...step.otherwise].some(hasRange)
+      step.when.some(({ target, operand }) => target.end !== null && operand.type !== 'count') ||
+      [...step.do, ...step.otherwise].some(hasRange)
     );
   }
+  if (step.type === 'historical') return step.read.type === 'scan';
   if (step.type === 'scan') return !step.countOnly;
   return isWrite(step) && declaredKeyAccessesOf(step).some((access) => touchedRangeOf(access).end !== null);
 }
 
+interface UnappliedEntry {
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly keys: number;
+  /** The principal of the entry's long write; undefined if it has none. */
+  readonly longWriter: Principal | undefined;
+  /** When the state machine began to apply the entry. */
+  begunAt?: Millis;
+}
+
 export class LongWrites {
+  readonly #scheduler: Scheduler;
   readonly #machine: StateMachine;
   readonly #view: LeaderView;
   /** The entries with estimated work that this leader has appended but not applied. */
-  #unapplied: { term: Term; index: LogIndex; keys: number; isLong: boolean }[] = [];
+  #unapplied: UnappliedEntry[] = [];
   /**
    * The estimated work ahead of a new write, in keys: that of `#unapplied` at the last call of `budgetBytes`,
    * plus that of the writes that have arrived since.
    */
   #pendingKeys = 0;
 
-  constructor(machine: StateMachine, view: LeaderView) {
+  constructor(machine: StateMachine, view: LeaderView, scheduler: Scheduler) {
+    this.#scheduler = scheduler;
     this.#machine = machine;
     this.#view = view;
   }
@@ -127,21 +145,39 @@ export class LongWrites {
 
   recordAppended(proposals: readonly Proposal[], term: Term, index: LogIndex): void {
     const keys = proposals.reduce((sum, proposal) => sum + proposal.keys, 0);
-    if (keys > 0) this.#unapplied.push({ term, index, keys, isLong: proposals.some(isLongWrite) });
+    if (keys > 0) {
+      this.#unapplied.push({ term, index, keys, longWriter: proposals.find(isLongWrite)?.encoded.principal });
+    }
   }
 
+  /** Whether the write is long, and its principal is still in debt for an earlier long write or read. */
+  readonly mustWait = (proposal: Proposal): boolean =>
+    isLongWrite(proposal) && this.#scheduler.isInDebt(proposal.encoded.principal);
+
   /**
-   * Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write.
-   * Entries of an earlier term are ignored, because they may have been overwritten.
+   * Forgets the applied entries, and charges their long writes. Also forgets entries of an earlier term,
+   * because they may have been overwritten. Called in every turn.
    */
-  budgetBytes(roomBytes: number): number {
+  settleApplied(now: Millis): void {
+    if (this.#unapplied.length === 0) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     const finishedIndex = isUnfinished ? appliedIndex - 1 : appliedIndex;
+    for (const entry of this.#unapplied) {
+      if (entry.longWriter === undefined || entry.index > appliedIndex) continue;
+      entry.begunAt ??= now;
+      if (entry.index <= finishedIndex) this.#scheduler.chargeBlocking(entry.longWriter, entry.begunAt);
+    }
     this.#unapplied = this.#unapplied.filter(
       ({ term, index }) => term === this.#view.term && index > finishedIndex,
     );
+  }
+
+  /** Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write. */
+  budgetBytes(roomBytes: number): number {
     this.#pendingKeys = this.#unapplied.reduce((sum, { keys }) => sum + keys, 0);
-    if (isUnfinished || this.#unapplied.some(({ isLong }) => isLong)) return 0;
+    if (this.#machine.isUnfinished || this.#unapplied.some(({ longWriter }) => longWriter !== undefined)) {
+      return 0;
+    }
     return roomBytes - BYTES_PER_KEY * this.#pendingKeys;
   }
 }

@@ -5,12 +5,13 @@
  */
 
 import { SequenceMap } from '../../../base/sequence-map.ts';
-import { quotaWeightOf } from '../../../kv/contract/principal.ts';
+import { type Principal, quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
+import { mayAffectManyKeys } from './long-writes.ts';
 import {
   forwardedBytes,
   groupIntoForwardBatches,
@@ -24,11 +25,22 @@ import {
  * quarter of that size.
  */
 const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+/**
+ * A principal's writes wait while this many bytes of its long writes (long-writes.ts) are pending. The leader
+ * may append only a few of those per second, so they would otherwise fill `MAX_FORWARDED_BYTES`.
+ */
+const MAX_LONG_WRITE_BYTES = MAX_FORWARDED_BYTES / 16;
 
 interface ForwardedBatch {
   readonly peer: MemberId;
   readonly requests: readonly WriteRequest[];
   readonly bytes: number;
+  /** The batch's key in `#longWriteBytes`; null unless its write may be long. */
+  readonly longWriteKey: string | null;
+}
+
+function longWriteKeyOf(peer: MemberId, principal: Principal): string {
+  return `${peer} ${principal}`;
 }
 
 type WriteForwarderOptions = Pick<WritePathOptions, 'machine' | 'maxEntryBytes' | 'weights'>;
@@ -51,6 +63,8 @@ export class WriteForwarder {
    * never responds does not block forwarding to the new one.
    */
   readonly #inFlightBytes = new Map<MemberId, number>();
+  /** The part of those bytes that may be long writes, by `longWriteKeyOf`. */
+  readonly #longWriteBytes = new Map<string, number>();
   #nextBatch: number;
 
   /**
@@ -86,14 +100,30 @@ export class WriteForwarder {
   }
 
   send(leader: MemberId): void {
-    if (this.#waiting.length === 0) return;
-    const requests = this.#waiting.take(MAX_FORWARDED_BYTES - (this.#inFlightBytes.get(leader) ?? 0));
+    const mustWait = ({ principal }: WriteRequest): boolean =>
+      this.#longWriteBytes.size > 0 &&
+      (this.#longWriteBytes.get(longWriteKeyOf(leader, principal)) ?? 0) >= MAX_LONG_WRITE_BYTES;
+    // Take the writes in portions, because `mustWait` sees only those that have been sent.
+    for (;;) {
+      const roomBytes = MAX_FORWARDED_BYTES - (this.#inFlightBytes.get(leader) ?? 0);
+      const requests = this.#waiting.take(Math.min(roomBytes, MAX_LONG_WRITE_BYTES), mustWait);
+      if (requests.length === 0) return;
+      this.#sendBatches(leader, requests);
+    }
+  }
+
+  #sendBatches(leader: MemberId, requests: readonly WriteRequest[]): void {
     for (const group of groupIntoForwardBatches(requests, this.#options)) {
       const batch = this.#nextBatch++;
       const bytes = group.reduce((sum, request) => sum + forwardedBytes(request), 0);
       for (const request of group) request.mayApply = true;
-      this.#batches.set(batch, { peer: leader, requests: group, bytes });
-      this.#addInFlightBytes(leader, bytes);
+      // A write that may be long has a batch of its own.
+      const long =
+        group.length === 1 ? group.find(({ operation }) => mayAffectManyKeys(operation)) : undefined;
+      const longWriteKey = long === undefined ? null : longWriteKeyOf(leader, long.principal);
+      const sent = { peer: leader, requests: group, bytes, longWriteKey };
+      this.#batches.set(batch, sent);
+      this.#addInFlightBytes(sent, bytes);
       this.#deps.explain?.(
         { about: 'writes', peer: leader },
         `writes forwarded to the leader: ${group.length} (batch ${batch})`,
@@ -103,8 +133,12 @@ export class WriteForwarder {
     }
   }
 
-  #addInFlightBytes(leader: MemberId, bytes: number): void {
-    this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
+  #addInFlightBytes({ peer, longWriteKey }: ForwardedBatch, bytes: number): void {
+    this.#inFlightBytes.set(peer, (this.#inFlightBytes.get(peer) ?? 0) + bytes);
+    if (longWriteKey === null) return;
+    const total = (this.#longWriteBytes.get(longWriteKey) ?? 0) + bytes;
+    if (total === 0) this.#longWriteBytes.delete(longWriteKey);
+    else this.#longWriteBytes.set(longWriteKey, total);
   }
 
   /**
@@ -122,9 +156,9 @@ export class WriteForwarder {
       .flatMap(([batch, sent]) => (sent.peer === peer ? this.#close(batch, sent) : []));
   }
 
-  #close(batch: number, { peer, requests, bytes }: ForwardedBatch): readonly WriteRequest[] {
+  #close(batch: number, sent: ForwardedBatch): readonly WriteRequest[] {
     this.#batches.delete(batch);
-    this.#addInFlightBytes(peer, -bytes);
-    return requests;
+    this.#addInFlightBytes(sent, -sent.bytes);
+    return sent.requests;
   }
 }

@@ -101,7 +101,7 @@ export class WritePath {
     this.#deps = deps;
     this.#responses = responses;
     this.#options = options;
-    this.#longWrites = new LongWrites(options.machine, view);
+    this.#longWrites = new LongWrites(options.machine, view, deps.scheduler);
     this.#forwarding = new WriteForwarder(deps, options, view.firstBatch);
     this.appended = new AppendedWrites({
       respond: (request, term, response) => responses.respond(request, term, response),
@@ -234,6 +234,7 @@ export class WritePath {
    * writes of many clients share one log entry or one message.
    */
   flush(now: Millis): void {
+    this.#longWrites.settleApplied(now);
     if (this.#proposals.length > 0) this.#flushProposals(now);
     if (this.#forwarding.hasWaiting) this.#flushForwarded(now);
   }
@@ -272,7 +273,7 @@ export class WritePath {
     // Continue until a write is accepted. If none is proposed, no commit triggers the next flush, and the
     // rest of the queue would keep waiting.
     while (accepted.length === 0) {
-      const taken = this.#proposals.take(budgetBytes);
+      const taken = this.#proposals.take(budgetBytes, this.#longWrites.mustWait);
       if (taken.length === 0) break;
       for (const proposal of taken) {
         const encoded = this.#options.checkSpace(proposal.encoded);

@@ -16,7 +16,7 @@ import {
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../../../support/scheduler.ts';
-import { ALL, bytes, put, SCAN } from '../../../kv/store.ts';
+import { ALL, between, bytes, put, SCAN } from '../../../kv/store.ts';
 import { HEARTBEAT_MS, heartbeat, LoopFixture, STEPS_PER_TURN } from '../loop-fixture.ts';
 import { originOf } from '../sender.ts';
 
@@ -70,7 +70,17 @@ function answeredIds(fixture: LoopFixture): readonly number[] {
 }
 
 test.each<{ what: string; query: Query; result: object }>([
-  { what: 'compares', query: compareAll, result: { succeeded: true, results: [{ count: KEYS }] } },
+  {
+    what: 'compares',
+    query: {
+      ...compareAll,
+      when: [
+        ...compareAll.when,
+        { target: between('key 1', 'key 3'), operator: '>', operand: { type: 'version', number: 0 } },
+      ],
+    },
+    result: { succeeded: true, results: [{ count: KEYS }] },
+  },
   { what: 'scans the past of', query: historicalScan, result: { result: { count: KEYS } } },
   {
     what: 'gets the past of',
@@ -231,4 +241,27 @@ test('with many queued small reads, each is checked for cancellation only a few 
   }
   expect(told).toBe(CLIENTS);
   expect(looks).toBeLessThan(10 * CLIENTS);
+});
+
+test("after a read has blocked entries, only its principal's next long read waits, for as long as it took", () => {
+  const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
+  const meter = new WorkMeter();
+  const reads = new LongReads(meter, scheduler, (request) => ask(request));
+  const served: number[] = [];
+  const ask = (request: ReadRequest): void =>
+    reads.submit({ request, work: stepsOf(meter, KEYS), respond: () => served.push(request.id) });
+  const run = (now: number, turns: number, isBehind: boolean): void => {
+    for (let turn = 0; turn < turns; turn += 1) {
+      scheduler.beginTurn(now);
+      reads.runWithinBudget(now, { isBehind, waitingBytes: 0 });
+    }
+  };
+  for (const id of [101, 102]) ask(toReadRequest(originOf(1), read(id, compareAll), 0));
+  run(0, 1, false);
+  run(100, TURNS, true);
+  ask(toReadRequest({ ...originOf(2), principal: 'user:other' }, read(201, compareAll), 100));
+  run(199, 3 * TURNS, false);
+  expect([served, scheduler.hasWork, scheduler.nextAt]).toEqual([[101, 201], false, 200]);
+  run(200, TURNS, false);
+  expect(served).toEqual([101, 201, 102]);
 });

@@ -11,7 +11,7 @@ import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
-import { put } from '../../../kv/store.ts';
+import { ALL, put } from '../../../kv/store.ts';
 import { originOf } from '../sender.ts';
 
 const MIB = 1024 * 1024;
@@ -33,9 +33,9 @@ class ForwardingFixture {
     );
   }
 
-  write(id: number, operation: Uint8Array): WriteRequest {
+  write(id: number, operation: Uint8Array, origin = originOf(1)): WriteRequest {
     const head = { type: 'write', id, timeoutMs: 1_000, session: 0n, sequence: 0 } as const;
-    const request = toWriteRequest({ ...originOf(1), credential: '' }, { ...head, operation }, 0);
+    const request = toWriteRequest({ ...origin, credential: '' }, { ...head, operation }, 0);
     this.forwarding.push(request);
     return request;
   }
@@ -101,4 +101,22 @@ it('a node whose Raft core is not running rejects forwarded writes immediately w
   );
   const rejection = { accepted: false, code: 'NO_QUORUM', outcome: 'not-applied' };
   expect(heard).toMatchObject([{ type: 'forwarded', batch: 7, results: [rejection, rejection] }]);
+});
+
+it("one principal's pending long writes leave room for the writes of others", () => {
+  const fixture = new ForwardingFixture();
+  const compare = { target: ALL, operator: '>', operand: { type: 'version', number: 0 } } as const;
+  const long = encodeOperation({
+    type: 'txn',
+    when: [compare],
+    do: [{ type: 'get', keys: [new Uint8Array(16_384)] }],
+    otherwise: [],
+  });
+  for (let id = 1; id <= 300; id += 1) fixture.write(id, long);
+  expect([fixture.send(N1), fixture.send(N1)]).toEqual([16, 0]);
+  fixture.write(301, encodeOperation(put('k', 'v')), { ...originOf(2), principal: 'user:other' });
+  fixture.write(302, encodeOperation({ type: 'leaseRenew', ids: [7n] }));
+  expect([fixture.send(N1), fixture.send(N2)]).toEqual([2, 16]);
+  fixture.forwarding.completeBatch(N1, 1);
+  expect(fixture.send(N1)).toBe(16);
 });
