@@ -3,11 +3,13 @@
  * As with FoundationDB's read conflict ranges, a scan depends only on the part of its range that it has
  * passed.
  *
- * Two comparisons show that a range is unchanged since the snapshot revision:
+ * Two comparisons show that a scanned range is unchanged since the snapshot revision:
  *
  *   change to the range     detected by
  *   insert or update        a key has a newer `modRevision`
  *   delete or expiry        the number of keys is lower. If an insert has restored the number, the first row applies
+ *
+ * A count depends only on the number of keys, which the cluster compares without visiting them.
  */
 import type { Bytes, Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import { isInRange } from '../arguments/internal-keys.ts';
@@ -27,7 +29,6 @@ interface ConflictRange {
 
 interface ScanTerms {
   readonly reverse: boolean;
-  readonly keysOnly: boolean;
   /** Returns how many more entries the caller wants; Infinity for all. */
   readonly remaining: () => number;
 }
@@ -36,7 +37,9 @@ const NO_LIMIT = 0;
 
 export class RangeReads {
   readonly #readPage: ReadPage;
-  readonly #conflictRanges = new Set<ConflictRange>();
+  readonly #scanned = new Set<ConflictRange>();
+  /** The counted ranges and single keys, by `nameOf`. */
+  readonly #counted = new Map<string, ConflictRange>();
   /** The ranges that the function has asked for. Only the turns of transactions use them. */
   readonly requested: KeyRange[] = [];
 
@@ -44,8 +47,10 @@ export class RangeReads {
     this.#readPage = readPage;
   }
 
-  /** Returns the number of stored keys in a range, and makes the transaction depend on the whole range. */
+  /** Returns the number of stored keys in a range, and makes the transaction depend on that number. */
   async count(range: KeyRange): Promise<number> {
+    const known = this.#counted.get(nameOf(range));
+    if (known !== undefined) return known.storedCount;
     this.requested.push(range);
     let storedCount = 0;
     let rest: KeyRange | null = range;
@@ -54,7 +59,7 @@ export class RangeReads {
       storedCount += page.count;
       rest = page.resume && rangeAfter(rest, page.resume, false);
     }
-    this.#conflictRanges.add({ range, storedCount });
+    this.#counted.set(nameOf(range), { range, storedCount });
     return storedCount;
   }
 
@@ -66,7 +71,7 @@ export class RangeReads {
   async *scan<Write extends { readonly key: Bytes }>(
     range: KeyRange,
     buffered: readonly Write[],
-    { reverse, keysOnly, remaining }: ScanTerms,
+    { reverse, remaining }: ScanTerms,
   ): AsyncGenerator<KvRecord | Write, void, undefined> {
     this.requested.push(range);
     const order = (a: Bytes, b: Bytes): number => (reverse ? compareKeys(b, a) : compareKeys(a, b));
@@ -75,7 +80,7 @@ export class RangeReads {
     const passed: ConflictRange = { range, storedCount: 0 };
     const pass = <Item extends { readonly key: Bytes }>(item: Item): Item => {
       passed.range = rangeThrough(range, item.key, reverse);
-      this.#conflictRanges.add(passed);
+      this.#scanned.add(passed);
       return item;
     };
     let rest: KeyRange | null = range;
@@ -88,7 +93,7 @@ export class RangeReads {
         range: rest,
         limit,
         reverse,
-        keysOnly,
+        keysOnly: false,
         countOnly: false,
       });
       for (const record of page.records) {
@@ -106,30 +111,37 @@ export class RangeReads {
     }
     for (const write of writes.toReversed()) yield pass(write);
     passed.range = range;
-    this.#conflictRanges.add(passed);
+    this.#scanned.add(passed);
   }
 
-  /** Whether the comparisons of the ranges also detect a change to this key. */
+  /** Whether the comparisons of the scanned ranges also detect a change to this key. */
   covers(key: Bytes): boolean {
-    for (const { range } of this.#conflictRanges) if (isInRange(key, range)) return true;
+    for (const { range } of this.#scanned) if (isInRange(key, range)) return true;
     return false;
   }
 
   /**
-   * Returns at most two comparisons per distinct range. They hold if no range has changed since `revision`.
+   * Returns at most two comparisons per distinct range. They hold if every count is the same as at `revision`,
+   * and no scanned range has changed since. The caller compares the keys of `readKeys` itself.
    */
-  toComparisons(revision: number): readonly Compare[] {
-    const distinct = new Map(Array.from(this.#conflictRanges, (read) => [nameOf(read.range), read]));
-    return [...distinct.values()].flatMap(({ range: target, storedCount }): Compare[] => {
-      // The count comes first, because the cluster evaluates it without visiting each key.
-      const count = { target, operator: '=', operand: { type: 'count', number: storedCount } } as const;
-      if (storedCount === 0) return [count];
-      return [count, { target, operator: '<', operand: { type: 'modRevision', number: revision + 1 } }];
-    });
+  toComparisons(revision: number, readKeys: ReadonlyMap<string, unknown>): readonly Compare[] {
+    const scanned = new Map(Array.from(this.#scanned, (read) => [nameOf(read.range), read]));
+    const counted = [...this.#counted].filter(
+      ([, { range }]) =>
+        range.end !== null || !(readKeys.has(keyText(range.start)) || this.covers(range.start)),
+    );
+    return [...new Map([...counted, ...scanned])].flatMap(
+      ([name, { range: target, storedCount }]): Compare[] => {
+        // The count comes first, because the cluster evaluates it without visiting each key.
+        const count = { target, operator: '=', operand: { type: 'count', number: storedCount } } as const;
+        if (storedCount === 0 || !scanned.has(name)) return [count];
+        return [count, { target, operator: '<', operand: { type: 'modRevision', number: revision + 1 } }];
+      },
+    );
   }
 }
 
 /** Returns a text that identifies a range. The length keeps two bounds apart whatever bytes they contain. */
 function nameOf({ start, end }: KeyRange): string {
-  return `${start.length}:${keyText(start)}:${keyText(end ?? start)}`;
+  return `${start.length}:${keyText(start)}:${end === null ? '' : `:${keyText(end)}`}`;
 }

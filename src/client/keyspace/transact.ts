@@ -266,7 +266,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    *
    * The commit conflicts if another write inserts, changes or deletes a key in the part of the range that the
    * loop has passed, or if such a key expires. That is the whole range, unless `limit` or a `break` ended the
-   * loop.
+   * loop. The commit fails with `TOO_MANY_OPERATIONS` if the transaction has read more than 250,000 keys.
    *
    * @param range - A prefix, or a start and an end key.
    * @param options - The cursor, limit and order.
@@ -287,7 +287,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     );
     const scans = parts.map((part) => ({ part, writes: this.#attempt.writesIn(part) }));
     let remaining = limit === 0 ? Infinity : limit;
-    const terms = { reverse, keysOnly: false, remaining: () => remaining };
+    const terms = { reverse, remaining: () => remaining };
     for (const { part, writes } of reverse ? scans.toReversed() : scans) {
       for await (const item of this.#attempt.ranges.scan(part, writes, terms)) {
         const entry =
@@ -302,8 +302,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
 
   /**
    * Returns the number of keys in a range of the transaction's snapshot, after the transaction's own writes.
-   * The commit conflicts if another write inserts, changes or deletes any key in the range, or if such a key
-   * expires.
+   * The commit conflicts if the number of stored keys has changed, or if another write has created or deleted
+   * a key of the range that this transaction wrote before the count. Updates do not conflict, and the range
+   * may have any size.
    *
    * @param range - A prefix, or a start and an end key.
    * @example
@@ -440,14 +441,13 @@ class Attempt {
   /** Returns the number of keys in a range after the writes that are buffered now. */
   async count(range: KeyRange): Promise<number> {
     const writes = this.writesIn(range);
-    if (writes.length === 0) return await this.ranges.count(range);
-    // The effect of a write on the count depends on whether its key is stored, so list the keys.
-    const terms = { reverse: false, keysOnly: true, remaining: () => Infinity };
-    let count = 0;
-    for await (const item of this.ranges.scan(range, writes, terms)) {
-      if (!('write' in item) || item.write.type !== 'delete') count += 1;
-    }
-    return count;
+    // A buffered write replaces its key if that is stored, so the result also depends on whether it is.
+    const [stored, ...replaced] = await Promise.all([
+      this.ranges.count(range),
+      ...writes.map(({ key }) => this.ranges.count({ start: key, end: null })),
+    ]);
+    const written = writes.filter(({ write }) => write.type !== 'delete');
+    return stored - sumBy(replaced, (count) => count) + written.length;
   }
 
   writesIn(range: KeyRange): readonly { readonly key: Uint8Array; readonly write: BufferedWrite }[] {
@@ -532,7 +532,7 @@ class Attempt {
     return {
       when: [
         ...ofKeys.filter(({ target }) => !this.ranges.covers(target.start)),
-        ...this.ranges.toComparisons(this.#revision),
+        ...this.ranges.toComparisons(this.#revision, this.reads),
       ],
       do: [
         ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),

@@ -128,12 +128,12 @@ test('a scan returns the snapshot with its own writes, and conflicts exactly wit
 // Guarantees: READ-5
 test.each([
   ['an insert', true, (store: StoreNode) => store.put('t/3', '')],
-  ['an update', true, (store: StoreNode) => store.put('t/1', '')],
+  ['an update', false, (store: StoreNode) => store.put('t/1', '')],
   ['a delete', true, (store: StoreNode) => deleteKey(store, 't/1')],
   ['a write outside the range', false, (store: StoreNode) => store.put('u', '')],
   [
     'a delete and an insert that keep the count',
-    true,
+    false,
     (store: StoreNode) => {
       deleteKey(store, 't/1');
       store.put('t/3', '');
@@ -153,6 +153,37 @@ test.each([
     expect(await conflicts(db, countTickets, () => change(store))).toBe(expected);
   });
 });
+
+const TICKET_STEPS = {
+  count: countTickets,
+  scan: (tx: Transaction) => keysOf(tx.scan({ prefix: 't/' })),
+  get: (tx: Transaction) => tx.get('t/1'),
+  put: (tx: Transaction) => Promise.resolve(tx.put('t/1', '')),
+};
+
+// Guarantees: READ-5
+test.each([
+  [['count', 'get'], 'update', true],
+  [['count', 'scan'], 'update', true],
+  [['scan', 'count'], 'update', true],
+  [['put', 'count'], 'update', false],
+  [['put', 'count'], 'rename', true],
+  [['get', 'put', 'count'], 'rename', true],
+] as const)(
+  'whether the steps %j conflict with a concurrent %s of their key: %s',
+  async (steps, change, expected) => {
+    await withStore(['t/1', 't/2'], async (db, store) => {
+      const read = async (tx: Transaction): Promise<void> => {
+        for (const step of steps) await TICKET_STEPS[step](tx);
+      };
+      const hasConflicted = await conflicts(db, read, () => {
+        if (change === 'rename') deleteKey(store, 't/1');
+        store.put(change === 'rename' ? 't/3' : 't/1', '');
+      });
+      expect(hasConflicted).toBe(expected);
+    });
+  },
+);
 
 test('a count includes buffered puts, deletes and increments, and the commit compares only the stored keys', async () => {
   await withStore(['t/1', 't/2', 't/3'], async (db) => {
@@ -229,7 +260,7 @@ test('the keys of locks and queues are neither read nor compared, unless the ran
       Promise.all([tx.count(visible), keysOf(tx.scan(visible, { reverse: true }))]),
     );
     expect(read).toEqual([3, ['é', '~m', 'a']]);
-    const lock = (): void => store.put('~lock/x#2', '');
+    const lock = (): void => store.put(`~lock/y#${store.revision}`, '');
     expect(await conflicts(db, (tx) => tx.count(visible), lock)).toBe(false);
     expect(await conflicts(db, (tx) => tx.count({ ...visible, includeInternal: true }), lock)).toBe(true);
   });
