@@ -172,10 +172,10 @@ test.each([
 ] as const)(
   'whether the steps %j conflict with a concurrent %s of their key: %s',
   async (steps, change, expected) => {
+    const read = async (tx: Transaction): Promise<void> => {
+      for (const step of steps) await TICKET_STEPS[step](tx);
+    };
     await withStore(['t/1', 't/2'], async (db, store) => {
-      const read = async (tx: Transaction): Promise<void> => {
-        for (const step of steps) await TICKET_STEPS[step](tx);
-      };
       const hasConflicted = await conflicts(db, read, () => {
         if (change === 'rename') deleteKey(store, 't/1');
         store.put(change === 'rename' ? 't/3' : 't/1', '');

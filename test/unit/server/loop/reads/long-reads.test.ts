@@ -76,7 +76,7 @@ test.each<{ what: string; query: Query; result: object }>([
       ...compareAll,
       when: [
         ...compareAll.when,
-        { target: between('key 1', 'key 3'), operator: '>', operand: { type: 'version', number: 0 } },
+        { target: between('key 1', 'key 5'), operator: '>', operand: { type: 'version', number: 0 } },
       ],
     },
     result: { succeeded: true, results: [{ count: KEYS }] },
@@ -264,4 +264,11 @@ test("after a read has blocked entries, only its principal's next long read wait
   expect([served, scheduler.hasWork, scheduler.nextAt]).toEqual([[101, 201], false, 200]);
   run(200, TURNS, false);
   expect(served).toEqual([101, 201, 102]);
+});
+
+test('one request is charged for at most a second', () => {
+  const scheduler = newScheduler({});
+  scheduler.beginTurn(5_000);
+  scheduler.chargeBlocking('user:app', 0);
+  expect(scheduler.nextAt).toBe(6_000);
 });

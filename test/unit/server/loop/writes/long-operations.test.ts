@@ -267,32 +267,27 @@ test('a node that lags far behind applies more per turn, so that it can catch up
   expect(fixture.responses().length).toBeLessThan(entries / 2);
 });
 
-test.each([
-  { tookMs: 200, waitsMs: 200 },
-  { tookMs: 1_500, waitsMs: 1_000 },
-])(
-  "after a long write of $tookMs ms, only its principal's next long write waits, for $waitsMs ms",
-  ({ tookMs, waitsMs }) => {
-    const fixture = filled(['a'], 2 * KEYS);
-    const long = { ...txn(under('z')), when: [compare] };
-    const runAt = (now: number): readonly number[] => {
-      for (let turn = 0; turn < 4 * TURNS; turn += 1) {
-        fixture.acknowledge(fixture.lastSent, now);
-        fixture.settle(now);
-      }
-      return fixture.responses().map((response) => ('id' in response ? response.id : 0));
-    };
-    fixture.receiveFromClient(write(1_001, long), 620);
-    fixture.settle(620);
-    fixture.acknowledge(fixture.lastSent, 620);
-    fixture.receiveFromClient(write(1_002, long), 620);
-    const endedAt = 620 + tookMs;
-    expect(runAt(endedAt)).toEqual([1_001]);
-    fixture.receiveFromClient(write(1_003, { type: 'leaseRenew', ids: [7n] }), endedAt);
-    expect(runAt(endedAt)).toEqual([1_001, 1_003]);
-    fixture.receiveFromClient(write(2_001, put('other', '')), endedAt, 2);
-    expect(runAt(endedAt + waitsMs - 1)).toEqual([1_001, 1_003, 2_001]);
-    expect(fixture.settle(endedAt + waitsMs - 1)).toBe(endedAt + waitsMs);
-    expect(runAt(endedAt + waitsMs).at(-1)).toBe(1_002);
-  },
-);
+test("after a long write, only its principal's next long write waits, for as long as it took", () => {
+  const tookMs = 200;
+  const fixture = filled(['a'], 2 * KEYS);
+  const long = { ...txn(under('z')), when: [compare] };
+  const runAt = (now: number): readonly number[] => {
+    for (let turn = 0; turn < 4 * TURNS; turn += 1) {
+      fixture.acknowledge(fixture.lastSent, now);
+      fixture.settle(now);
+    }
+    return fixture.responses().map((response) => ('id' in response ? response.id : 0));
+  };
+  fixture.receiveFromClient(write(1_001, long), 620);
+  fixture.settle(620);
+  fixture.acknowledge(fixture.lastSent, 620);
+  fixture.receiveFromClient(write(1_002, long), 620);
+  const endedAt = 620 + tookMs;
+  expect(runAt(endedAt)).toEqual([1_001]);
+  fixture.receiveFromClient(write(1_003, { type: 'leaseRenew', ids: [7n] }), endedAt);
+  expect(runAt(endedAt)).toEqual([1_001, 1_003]);
+  fixture.receiveFromClient(write(2_001, put('other', '')), endedAt, 2);
+  expect(runAt(endedAt + tookMs - 1)).toEqual([1_001, 1_003, 2_001]);
+  expect(fixture.settle(endedAt + tookMs - 1)).toBe(endedAt + tookMs);
+  expect(runAt(endedAt + tookMs).at(-1)).toBe(1_002);
+});
