@@ -109,13 +109,12 @@ interface TxnContext {
   readonly executor: StepExecutor;
   readonly budget: ResponseBudget;
   /** The meter's counters when the transaction began. */
-  readonly before: Pick<WorkCounters, 'readBytes' | 'readKeys'>;
+  readonly before: Readonly<WorkCounters>;
 }
 
 function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Generator<unknown, TxnOutcome> {
   const budget = new ResponseBudget(view.limits);
-  const { readBytes, readKeys } = view.meter.tally;
-  const context = { view, executor, budget, before: { readBytes, readKeys } };
+  const context = { view, executor, budget, before: { ...view.meter.tally } };
   const plan = yield* selectTxnBranches(txn, '', context);
   return 'code' in plan ? plan : yield* runTxnSteps(plan, '', context);
 }
@@ -123,23 +122,20 @@ function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Gen
 /**
  * Returns a failure if the transaction has read too much to read more. All other writes wait for it, and
  * thousands of comparisons of one large range would take hours.
+ *
+ * The byte limit allows millions of small keys, so keys are limited too if the next read `mayVisitMany`
+ * without returning them. The size of the response limits those that are returned.
  */
-function checkByteLimit({ view: { meter, limits }, before }: TxnContext): StepFailure | null {
-  const limit = limits.maxTxnReadBytes;
-  return meter.tally.readBytes - before.readBytes > limit ? { code: 'TOO_MANY_OPERATIONS', limit } : null;
-}
-
-/** Like `checkByteLimit`, but also limits keys, because the byte limit allows millions of small ones. */
-function checkKeyAndByteLimits(context: TxnContext): StepFailure | null {
-  const { meter, limits } = context.view;
-  const limit = limits.maxTxnReadKeys;
-  if (meter.tally.readKeys - context.before.readKeys < limit) return checkByteLimit(context);
-  return { code: 'TOO_MANY_OPERATIONS', limit, unit: 'keys' };
-}
-
-/** A read of the current state returns every key that it examines, so the response size limits its keys. */
-function checkReadStep({ type }: Read, context: TxnContext): StepFailure | null {
-  return type === 'historical' ? checkKeyAndByteLimits(context) : checkByteLimit(context);
+function checkReadLimits(
+  { view: { meter, limits }, before }: TxnContext,
+  mayVisitMany = false,
+): StepFailure | null {
+  const code = 'TOO_MANY_OPERATIONS';
+  const { maxTxnReadKeys, maxTxnReadBytes } = limits;
+  if (mayVisitMany && meter.tally.readKeys - before.readKeys >= maxTxnReadKeys) {
+    return { code, limit: maxTxnReadKeys, unit: 'keys' };
+  }
+  return meter.tally.readBytes - before.readBytes > maxTxnReadBytes ? { code, limit: maxTxnReadBytes } : null;
 }
 
 /** Returns whether the comparison holds, or a failure if it reaches a read limit before that is known. */
@@ -153,7 +149,7 @@ function* compareWithinLimits(
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
-    const failure = checkKeyAndByteLimits(context);
+    const failure = checkReadLimits(context, true);
     if (failure !== null) return failure;
     if (meter.isStepFull) yield;
   }
@@ -169,7 +165,7 @@ function* selectTxnBranches(
   for (const [number, compare] of txn.when.entries()) {
     if (number > 0 && meter.isStepFull) yield;
     meter.charge(COST_US.row);
-    const outcome = checkByteLimit(context) ?? (yield* compareWithinLimits(compare, context));
+    const outcome = checkReadLimits(context) ?? (yield* compareWithinLimits(compare, context));
     if (typeof outcome !== 'boolean') {
       return { code: 'TXN_FAILED', at: `${path}when[${number}]`, cause: outcome };
     }
@@ -208,7 +204,7 @@ function* runTxnSteps(plan: TxnPlan, path: string, context: TxnContext): Generat
     }
     const rest = executor.takeRest();
     if (rest !== null) yield* rest;
-    const tooMuch = isRead(step) ? checkReadStep(step, context) : null;
+    const tooMuch = isRead(step) ? checkReadLimits(context, step.type === 'historical') : null;
     if (tooMuch !== null) return { code: 'TXN_FAILED', at, cause: tooMuch };
     const work = executor.perform(step);
     const done = 'next' in work ? yield* work : work;

@@ -107,15 +107,14 @@ export class FairQueue<T> {
     if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
     const taken = this.#takePriorityItems();
     let leftBytes = budgetBytes;
-    const { isObsolete, weightOf } = this.#options;
-    const skipped: { readonly queue: OwnerQueue<T>; readonly weight: number }[] = [];
+    const skipped: [queue: OwnerQueue<T>, weight: number][] = [];
     while (leftBytes > 0) {
       const queue = this.#turns.next();
       if (queue === undefined) break;
       const [first] = queue.items;
-      if (first !== undefined && !isObsolete(first) && mustWait(first)) {
+      if (first !== undefined && !this.#options.isObsolete(first) && mustWait(first)) {
         this.#turns.delete(queue.principal, queue);
-        skipped.push({ queue, weight: weightOf(first) });
+        skipped.push([queue, this.#options.weightOf(first)]);
         continue;
       }
       for (const item of this.#takeFromQueue(queue, leftBytes, mustWait)) {
@@ -123,7 +122,7 @@ export class FairQueue<T> {
         leftBytes -= this.#options.bytesOf(item);
       }
     }
-    for (const { queue, weight } of skipped) this.#turns.add(queue.principal, weight, queue);
+    for (const [queue, weight] of skipped) this.#turns.add(queue.principal, weight, queue);
     return taken;
   }
 

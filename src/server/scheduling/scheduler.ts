@@ -10,7 +10,6 @@ import type { Millis } from '../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
 import { Lane, type LaneBudget, type LaneObserver } from './lane.ts';
-import { NEVER } from './timer-queue.ts';
 
 type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
@@ -124,9 +123,9 @@ export class Scheduler {
     return this.#mayHaveTasks && this.#queuing.some(({ hasWork }) => hasWork);
   }
 
-  /** When the next debt ends, so that the loop must run again; `NEVER` if no principal is in debt. */
+  /** When the next debt ends, so that the loop must run again; infinite if no principal is in debt. */
   get nextAt(): Millis {
-    return this.#debtEndsAt.size === 0 ? NEVER : Math.min(...this.#debtEndsAt.values());
+    return Math.min(...this.#debtEndsAt.values());
   }
 
   /**

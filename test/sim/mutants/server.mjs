@@ -426,7 +426,7 @@ export const SERVER = [
     name: 'server-loop-spins',
     effect: 'An idle leader asks for its next turn at once, and uses a whole core.',
     file: 'src/server/loop/node-loop.ts',
-    find: 'return isBusy ? now : Math.max(now, this.timers.nextAt);',
+    find: 'return isBusy ? now : Math.max(now, Math.min(this.timers.nextAt, scheduler.nextAt));',
     replace: 'return isBusy || this.#view.isLeader ? now : Math.max(now, this.timers.nextAt);',
     detector: { simulator: { load: 'light' } },
   },

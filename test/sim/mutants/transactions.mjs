@@ -40,8 +40,8 @@ export const TRANSACTIONS = [
     name: 'transact-empty-range-ignores-inserts',
     effect: 'Two transactions both find a range empty, and both insert its first key.',
     file: RANGE_READS,
-    find: 'if (storedCount === 0) return [count];',
-    replace: 'if (storedCount === 0) return [];',
+    find: 'if (storedCount === 0 || !scanned.has(name)) return [count];',
+    replace: 'if (storedCount === 0) return []; if (!scanned.has(name)) return [count];',
     detector: violates(SERIALIZABLE),
   },
   {

@@ -35,8 +35,8 @@ interface ForwardedBatch {
   readonly peer: MemberId;
   readonly requests: readonly WriteRequest[];
   readonly bytes: number;
-  /** The batch's key in `#longWriteBytes`; null unless its write may be long. */
-  readonly longWriteKey: string | null;
+  /** The keys of `#inFlightBytes` under which the batch counts. */
+  readonly counters: readonly string[];
 }
 
 function longWriteKeyOf(peer: MemberId, principal: Principal): string {
@@ -61,10 +61,9 @@ export class WriteForwarder {
   /**
    * The bytes of pending batches, for each peer. They are counted separately so that a former leader that
    * never responds does not block forwarding to the new one.
+   * The bytes of writes that may be long also count under `longWriteKeyOf`.
    */
-  readonly #inFlightBytes = new Map<MemberId, number>();
-  /** The part of those bytes that may be long writes, by `longWriteKeyOf`. */
-  readonly #longWriteBytes = new Map<string, number>();
+  readonly #inFlightBytes = new Map<string, number>();
   #nextBatch: number;
 
   /**
@@ -101,8 +100,7 @@ export class WriteForwarder {
 
   send(leader: MemberId): void {
     const mustWait = ({ principal }: WriteRequest): boolean =>
-      this.#longWriteBytes.size > 0 &&
-      (this.#longWriteBytes.get(longWriteKeyOf(leader, principal)) ?? 0) >= MAX_LONG_WRITE_BYTES;
+      (this.#inFlightBytes.get(longWriteKeyOf(leader, principal)) ?? 0) >= MAX_LONG_WRITE_BYTES;
     // Take the writes in portions, because `mustWait` sees only those that have been sent.
     for (;;) {
       const roomBytes = MAX_FORWARDED_BYTES - (this.#inFlightBytes.get(leader) ?? 0);
@@ -118,10 +116,9 @@ export class WriteForwarder {
       const bytes = group.reduce((sum, request) => sum + forwardedBytes(request), 0);
       for (const request of group) request.mayApply = true;
       // A write that may be long has a batch of its own.
-      const long =
-        group.length === 1 ? group.find(({ operation }) => mayAffectManyKeys(operation)) : undefined;
-      const longWriteKey = long === undefined ? null : longWriteKeyOf(leader, long.principal);
-      const sent = { peer: leader, requests: group, bytes, longWriteKey };
+      const long = group.length === 1 ? group.filter(({ operation }) => mayAffectManyKeys(operation)) : [];
+      const counters = [leader, ...long.map(({ principal }) => longWriteKeyOf(leader, principal))];
+      const sent = { peer: leader, requests: group, bytes, counters };
       this.#batches.set(batch, sent);
       this.#addInFlightBytes(sent, bytes);
       this.#deps.explain?.(
@@ -133,12 +130,12 @@ export class WriteForwarder {
     }
   }
 
-  #addInFlightBytes({ peer, longWriteKey }: ForwardedBatch, bytes: number): void {
-    this.#inFlightBytes.set(peer, (this.#inFlightBytes.get(peer) ?? 0) + bytes);
-    if (longWriteKey === null) return;
-    const total = (this.#longWriteBytes.get(longWriteKey) ?? 0) + bytes;
-    if (total === 0) this.#longWriteBytes.delete(longWriteKey);
-    else this.#longWriteBytes.set(longWriteKey, total);
+  #addInFlightBytes({ counters }: ForwardedBatch, bytes: number): void {
+    for (const counter of counters) {
+      const total = (this.#inFlightBytes.get(counter) ?? 0) + bytes;
+      if (total === 0) this.#inFlightBytes.delete(counter);
+      else this.#inFlightBytes.set(counter, total);
+    }
   }
 
   /**
