@@ -323,4 +323,12 @@ export const REGRESSIONS: readonly Regression[] = [
       [33, 'with one follower down, a leader with syncs of 2.5 s stepped down and every election timed out'],
     ] as const
   ).map(([seed, found]): Regression => ({ seed, minutes: 0.5, kinds: ['impaired-nodes'], found })),
+  ...(
+    [
+      [4, 'fleet', 'leadership transfers with a fleet stopped cluster time, so that a key outlived its TTL'],
+      [7, 'fleet', 'false reconnects kept the lease of a dead client from expiring'],
+      [1, 'expensive-requests', 'range comparisons blocked all other clients for seconds'],
+      [6, 'expensive-requests', 'almost every put waited for a whole transaction of another client'],
+    ] as const
+  ).map(([seed, kind, found]): Regression => ({ seed, minutes: 0.5, load: 'light', kinds: [kind], found })),
 ];

@@ -30,6 +30,7 @@ const EDGES = [
   ...jobs(4_201, 1, { minutes: 0.5, load: 'light', kinds: ['other-rules'] }),
   ...jobs(4_301, 1, { minutes: 0.5, load: 'light', kinds: ['import'] }),
   ...jobs(4_401, 4, { minutes: 0.5, load: 'light', kinds: ['queue'] }),
+  ...jobs(4_601, 1, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] }),
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
@@ -49,6 +50,8 @@ const EXPIRY = [
 const IMPAIRED = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['impaired-nodes'] });
 /** Range reads in `transact`, through faults and compactions. */
 const RANGES = jobs(4_501, 4, { minutes: 0.5, load: 'light', kinds: ['range-transactions'] });
+/** Fleets through failovers, and expensive transactions. */
+const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -136,6 +139,19 @@ test(
     expect(tally.situations.get('range transactions compacted')).toBeGreaterThan(RANGES.length);
   },
 );
+
+test('fleets reach consecutive grace periods, and expensive transactions are evaluated', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...PROGRESS)) tally.add(result);
+  const expected = [
+    'leadership transfers with a fleet',
+    'restarts with a fleet',
+    'false reconnects',
+    'leases overdue through several grace periods',
+    'expensive transactions evaluated',
+  ];
+  expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+});
 
 test('seeds have the same histories in another process and in the opposite order', LONG, async () => {
   const [there, back] = await Promise.all([pass(...REPEATED), pass(...REPEATED.toReversed())]);

@@ -1,6 +1,6 @@
 /**
- * What the runs with a cluster of their own (sim/access, sim/import, sim/swarm/queue, sim/swarm/transact)
- * have in common.
+ * What the runs with a cluster of their own (sim/access, sim/import, sim/swarm/queue, sim/swarm/transact,
+ * sim/swarm/progress) have in common.
  */
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { QuorateError } from '../../wire/errors.ts';

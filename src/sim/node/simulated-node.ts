@@ -351,6 +351,13 @@ export class SimulatedNode {
     });
   }
 
+  /** Asks this node to transfer leadership, as `POST /v1/transfer` does. A rejection is ignored. */
+  transferLeadership(to: string): void {
+    const process = this.#process;
+    this.#world.note(() => `${this.id} is asked to transfer leadership to ${to}`);
+    process?.self.run(() => process.running.runtime?.post({ type: 'transfer', to, respond: () => {} }));
+  }
+
   pause(forMs: number): void {
     if (this.#process === null) return;
     this.#world.note(() => `${this.id} sleeps for ${forMs} ms`);

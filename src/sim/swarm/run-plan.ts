@@ -6,6 +6,8 @@ import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
+import { ExpensiveRun } from './progress/expensive-run.ts';
+import { FleetRun } from './progress/fleet-run.ts';
 import { QueueRun } from './queue/queue-run.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
@@ -17,6 +19,8 @@ const SCENARIOS = [
   ['import', ImportRun],
   ['queue', QueueRun],
   ['range transactions', TransactRun],
+  ['fleet', FleetRun],
+  ['expensive requests', ExpensiveRun],
 ] as const;
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import,
- * queue, transact).
+ * queue, transact, progress).
  */
 import { ROOT } from '../../kv/access/rules.ts';
 import { STATE_LIMITS } from '../../kv/cost/limits.ts';
@@ -21,11 +21,11 @@ export abstract class OperatorScenario extends ScenarioRun {
   protected readonly operator: ClientRuntime;
 
   /** `name` names the random streams. */
-  constructor(plan: ScenarioPlan, name: string) {
+  constructor(plan: ScenarioPlan, name: string, stateLimits = STATE_LIMITS) {
     super(plan);
     const { tuning, settingsOf } = plan;
     this.draws = this.random.stream(name);
-    const own = { ...tuning, stateLimits: STATE_LIMITS };
+    const own = { ...tuning, stateLimits };
     this.nodes = settingsOf(this.draws.pick([3, 3, 5])).map((each) => new SimulatedNode(each, own, this));
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const machine = new ClientHost('operator', this.kernel, { principal: () => userPrincipal(ROOT) });

@@ -6,6 +6,7 @@ import { CLIENT } from './client.mjs';
 import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
 import { PLACEMENT } from './placement.mjs';
+import { PROGRESS } from './progress.mjs';
 import { QUEUES } from './queues.mjs';
 import { RAFT } from './raft.mjs';
 import { RECOVERY } from './recovery.mjs';
@@ -19,6 +20,7 @@ export const MUTANTS = [
   ...HISTORIES,
   ...KV,
   ...PLACEMENT,
+  ...PROGRESS,
   ...QUEUES,
   ...RAFT,
   ...RECOVERY,

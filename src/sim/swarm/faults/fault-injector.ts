@@ -225,6 +225,8 @@ export class SimulatedFaultInjector {
       case 'import':
       case 'queue':
       case 'range transactions':
+      case 'fleet':
+      case 'expensive requests':
       case 'impaired nodes':
         return true;
     }

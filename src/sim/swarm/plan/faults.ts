@@ -41,6 +41,10 @@ export type FaultSpec =
   | { readonly kind: 'queue' }
   /** Range reads in `transact`, in a run of their own (sim/swarm/transact). */
   | { readonly kind: 'range transactions' }
+  /** A fleet with repeated failovers and false reconnects, in a run of its own (sim/swarm/progress). */
+  | { readonly kind: 'fleet' }
+  /** Transactions with many range comparisons, in a run of their own (sim/swarm/progress). */
+  | { readonly kind: 'expensive requests' }
   /**
    * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults
    * (generate-impairments.ts).
@@ -338,5 +342,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'import',
   'queue',
   'range transactions',
+  'fleet',
+  'expensive requests',
   'impaired nodes',
 ];

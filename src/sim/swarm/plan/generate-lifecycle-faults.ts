@@ -21,6 +21,8 @@ const PERCENT_OF = [
   ['import', 10],
   ['queue', 10],
   ['range transactions', 20],
+  ['fleet', 15],
+  ['expensive requests', 15],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -65,7 +67,14 @@ export function generateLifecycleFaults(
     if (kind === 'growth') {
       return rounds.flatMap((round) => generateMemberAdditions(round, draws, initialMembers, grown));
     }
-    if (kind === 'other rules' || kind === 'import' || kind === 'queue' || kind === 'range transactions') {
+    if (
+      kind === 'other rules' ||
+      kind === 'import' ||
+      kind === 'queue' ||
+      kind === 'range transactions' ||
+      kind === 'fleet' ||
+      kind === 'expensive requests'
+    ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }
     if (kind === 'second init') return [generateFaultDuringBootstrap(kind, draws, initialMembers)];

@@ -109,6 +109,8 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'import':
     case 'queue':
     case 'range transactions':
+    case 'fleet':
+    case 'expensive requests':
     case 'impaired nodes':
       return [];
   }

@@ -1,0 +1,50 @@
+/**
+ * @param {string} kind @param {string} invariant @param {number} firstSeed
+ * @returns {import('./mutant.mjs').Detector}
+ */
+function violates(kind, invariant, firstSeed) {
+  return { simulator: { load: 'light', kinds: [kind] }, invariant, firstSeed };
+}
+
+/**
+ * Mutants with which a client or a series of failovers holds up the others (src/sim/swarm/progress).
+ * @type {readonly import('./mutant.mjs').Mutant[]}
+ */
+export const PROGRESS = [
+  {
+    name: 'progress-grace-without-maximum',
+    effect: 'The lock of a dead client is never released while leadership keeps moving.',
+    file: 'src/server/loop/leader/expirer.ts',
+    find: 'timeMs - MAX_OVERDUE_MS',
+    replace: '0',
+    detector: violates('fleet', 'an abandoned lease expires in bounded real time', 4),
+  },
+  {
+    name: 'progress-grace-delays-keys',
+    effect: 'A key outlives its TTL by a minute during grace periods.',
+    file: 'src/server/loop/leader/expirer.ts',
+    find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
+    replace: 'this.#cutoffMs(this.#checkedTimeMs) < machine.earliestKeyDeadlineMs',
+    detector: violates('fleet', 'a key expires in bounded real time', 4),
+  },
+  {
+    name: 'progress-compared-keys-unlimited',
+    effect: 'One transaction with many range comparisons blocks all other clients for seconds.',
+    file: 'src/kv/operations/txn.ts',
+    find: '>= maxTxnReadKeys',
+    replace: '>= Infinity',
+    detector: violates('expensive-requests', 'other clients keep completing requests', 1),
+  },
+  {
+    name: 'progress-blocking-not-charged',
+    effect: 'Every write waits for a whole expensive transaction of another client.',
+    file: 'src/server/scheduling/scheduler.ts',
+    find: 'this.#debtEndsAt.has(principal)',
+    replace: 'false',
+    detector: violates(
+      'expensive-requests',
+      'most writes of other clients wait for no expensive transaction',
+      6,
+    ),
+  },
+];
