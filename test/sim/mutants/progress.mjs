@@ -14,17 +14,18 @@ export const PROGRESS = [
   {
     name: 'progress-grace-without-maximum',
     effect: 'The lock of a dead client is never released while leadership keeps moving.',
-    file: 'src/server/loop/leader/expirer.ts',
-    find: 'timeMs - MAX_OVERDUE_MS',
-    replace: '0',
+    file: 'src/server/loop/leader/fleet-grace.ts',
+    find: '? MAX_OVERDUE_MS : 0',
+    replace: '? Infinity : 0',
     detector: violates('fleet', 'an abandoned lease expires in bounded real time', 4),
   },
   {
     name: 'progress-grace-delays-keys',
-    effect: 'A key outlives its TTL by a minute during grace periods.',
+    effect: 'A key outlives its TTL by minutes during grace periods.',
     file: 'src/server/loop/leader/expirer.ts',
     find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
-    replace: 'this.#cutoffMs(this.#checkedTimeMs) < machine.earliestKeyDeadlineMs',
+    replace:
+      'this.#checkedTimeMs - grace.allowedOverdueMs(this.#checkedTimeMs) < machine.earliestKeyDeadlineMs',
     detector: violates('fleet', 'a key expires in bounded real time', 4),
   },
   {

@@ -25,7 +25,7 @@ import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from './cluster-clock.ts';
-import { type FleetGrace, MAX_OVERDUE_MS } from './fleet-grace.ts';
+import type { FleetGrace } from './fleet-grace.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**
@@ -59,7 +59,7 @@ interface ExpirerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
-  readonly grace: Pick<FleetGrace, 'isActive'>;
+  readonly grace: Pick<FleetGrace, 'allowedOverdueMs'>;
   readonly meters: NodeMetrics;
   readonly timers: TimerQueue;
   readonly propose: ProposeOperation;
@@ -90,7 +90,7 @@ export class Expirer {
   #hasSkipped = false;
 
   constructor(parts: ExpirerParts) {
-    const { machine, timers } = parts;
+    const { machine, timers, grace } = parts;
     this.#parts = parts;
     this.#timer = timers.add((now, pausedMs) => this.#proposeDueExpiries(now, pausedMs));
     const finders: readonly FindDueOperation[] = [
@@ -98,7 +98,7 @@ export class Expirer {
       (timeMs, term) =>
         toExpiryOperation(
           'sessionExpire',
-          machine.sessionsDue(this.#cutoffMs(timeMs), MAX_SESSIONS_PER_EXPIRY),
+          machine.sessionsDue(timeMs - grace.allowedOverdueMs(timeMs), MAX_SESSIONS_PER_EXPIRY),
           term,
         ),
       () =>
@@ -158,16 +158,13 @@ export class Expirer {
     this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
   }
 
-  /** Returns the latest deadline of the leases and sessions that are due at this cluster time. */
-  #cutoffMs(timeMs: Millis): Millis {
-    return this.#parts.grace.isActive(timeMs) ? timeMs - MAX_OVERDUE_MS : timeMs;
-  }
-
   #findDueLeases(timeMs: Millis): readonly bigint[] {
     const { machine, grace, meters } = this.#parts;
-    const ids = machine.leasesDue(this.#cutoffMs(timeMs), MAX_LEASE_EXPIRY_ITEMS);
+    const allowedMs = grace.allowedOverdueMs(timeMs);
+    if (!Number.isFinite(allowedMs)) return [];
+    const ids = machine.leasesDue(timeMs - allowedMs, MAX_LEASE_EXPIRY_ITEMS);
     const overdueMs = timeMs - machine.earliestLeaseDeadlineMs;
-    meters.overdueLease = overdueMs > 0 ? { overdueMs, isInGrace: grace.isActive(timeMs) } : null;
+    meters.overdueLease = overdueMs > 0 ? { overdueMs, isInGrace: allowedMs > 0 } : null;
     return ids;
   }
 

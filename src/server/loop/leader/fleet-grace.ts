@@ -19,9 +19,10 @@ import type { Millis } from '../../../base/clock.ts';
 export const MIN_FLEET_SIZE = 32;
 /**
  * The longest that grace periods delay an expiry. It counts from the replicated deadline, so it holds for any
- * sequence of leaders and clients. docs/reference/limits.md has the measurement.
+ * sequence of leaders and clients. In a rolling restart with 2,000 TLS clients on two cores, live leases
+ * were up to 74 s overdue, and a maximum of 60 s deleted 487 of them.
  */
-export const MAX_OVERDUE_MS = 60_000;
+export const MAX_OVERDUE_MS = 120_000;
 /**
  * An overdue lease has no TTL left, so the period includes the time that a renewal of a 10 s lease normally
  * has to succeed.
@@ -56,8 +57,13 @@ export class FleetGrace {
     this.#restartSeenAt = now;
   }
 
-  isActive(clusterTimeMs: Millis): boolean {
-    return this.#isRequested || clusterTimeMs < this.#untilMs;
+  /**
+   * Returns how overdue a lease or session must be to expire. Returns Infinity until a new leader's state is
+   * up to date, because a lease looks more overdue than it is while its renewals are not applied yet.
+   */
+  allowedOverdueMs(clusterTimeMs: Millis): Millis {
+    if (this.#isRequested) return Number.POSITIVE_INFINITY;
+    return clusterTimeMs < this.#untilMs ? MAX_OVERDUE_MS : 0;
   }
 
   /** Called by a leader whose state is up to date. An older state may lack the fleet's sessions and leases. */

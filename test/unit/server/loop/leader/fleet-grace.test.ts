@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 
 import {
   MAX_GRACE_MS,
@@ -6,8 +6,18 @@ import {
   MIN_FLEET_SIZE,
   RECONNECT_WINDOW_MS,
 } from '../../../../../src/server/loop/leader/fleet-grace.ts';
+import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import type { Operation } from '../../../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, LoopFixture, N2, write } from '../loop-fixture.ts';
+import {
+  commandEntry,
+  DEFAULT_STEPS_PER_TURN,
+  HEARTBEAT_MS,
+  heartbeat,
+  LoopFixture,
+  N1,
+  N2,
+  write,
+} from '../loop-fixture.ts';
 
 const HELLO = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
 const TTL_MS = 1_000;
@@ -122,6 +132,28 @@ describe('after the loss of a node', () => {
     leader.losePeer();
     expect(leader.runUntilExpiry()).toBe(7_150);
   });
+});
+
+// Guarantees: LEASE-4
+test('a new leader proposes no expiry while its state may lack renewals', () => {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  const entries = [
+    commandEntry(1, { type: 'leaseGrant', id: 1n, ttlMs: TTL_MS }),
+    commandEntry(2, { type: 'leaseRenew', ids: [1n] }),
+  ];
+  fixture.receiveRaft({ ...heartbeat(0, 1), entries, leaderCommit: 1, clusterTimeMs: 2 * MAX_OVERDUE_MS }, 0);
+  const vote = { from: N2, to: N1, term: 2, granted: true };
+  fixture.settle(2_000);
+  fixture.receiveRaft({ type: 'preVoteResponse', ...vote, ahead: null }, 2_000);
+  const persisted = vi.spyOn(fixture.writes, 'push');
+  fixture.receiveRaft({ type: 'voteResponse', ...vote, clusterTime: null }, 2_000);
+  fixture.settle(2_100);
+  const operations = persisted.mock.calls
+    .flatMap(([batch]) => batch?.append ?? [])
+    .flatMap((entry) => (entry.kind === 'command' ? decodeEnvelope(entry.data).requests : []))
+    .map(({ operation }) => operation);
+  // The only proposal writes the cluster time to the log.
+  expect(operations).toEqual([{ type: 'leaseRenew', ids: [] }]);
 });
 
 // Guarantees: LEASE-3, TTL-3
