@@ -25,7 +25,7 @@ const { encodeClientMessages } = require('../../dist/wire/messages/client-codec.
 const { CLIENT_SUBPROTOCOL } = require('../../dist/wire/versions.js');
 
 const TTL_MS = 10_000;
-const GIVE_UP_MS = 150_000;
+const GIVE_UP_MS = 180_000;
 const PASSWORD = 'benchmark-password';
 
 const { values: flags, positionals } = parseArgs({
@@ -45,9 +45,9 @@ try {
   const login = isTransfers ? {} : { user: 'root', password: PASSWORD };
   const db = await cluster.connect({ ...login, timeoutMs: GIVE_UP_MS });
   for (let count = 0; count < (isTransfers ? 2_000 : 32); count += 1) await openConnections(false);
+  const startedAt = performance.now();
   await db.put('lease', '', { lease: await db.leases.grant({ ttlMs: TTL_MS }) });
   await db.put('key', '', { ttlMs: TTL_MS });
-  const startedAt = performance.now();
   const state = { isDone: false };
   const expiries = Promise.all(
     ['lease', 'key'].map(async (key) => {
