@@ -17,9 +17,9 @@ test('waits, a leader loop and transactions go on after all nodes were down for 
   let terms = 0;
   await db.election('e').lead(
     'me',
-    async () => {
+    async (leadership) => {
       terms += 1;
-      if (terms > 1) return;
+      if (terms > 1) return await leadership.resign();
       await Promise.all(cluster.nodes.map((node) => cluster.kill9(node)));
       await expect(db.lock('b', { timeoutMs: 3_000 })).rejects.toThrow(/^lock "b": /u);
       await cluster.startAll();

@@ -1,7 +1,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
-import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -73,30 +73,43 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    */
   async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
     checkArguments('campaign', arguments, 2);
+    return await this.#campaign(value, options);
+  }
+
+  /** Campaigns for a leadership that aborts `over` just before it is released. */
+  async #campaign(value: In, options: CampaignOptions, over?: AbortController): Promise<Leadership<In>> {
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
     const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
     return await acquireWithLease(this.#context, 'campaign', waitQueue, options, async (attempt) => {
       const held = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
-      return new Leadership(this.#context, held, this.#values);
+      const beforeRelease = (): void => {
+        // If the lease ran out while the process was paused, this is a loss and not a resignation.
+        if (over === undefined || held.lease.checkLost()) return;
+        const reason = new QuorateError('ABORTED', `${describeWaitQueue(waitQueue)} was resigned`);
+        this.#context.calls.outsideTransact(() => over.abort(reason));
+      };
+      return new Leadership(this.#context, { ...held, beforeRelease }, this.#values);
     });
   }
 
   /**
-   * Campaigns, runs a function as the leader, and campaigns again if the leadership is lost.
+   * Campaigns, and calls a function whenever this client becomes the leader. Returning from the function
+   * does not resign. However a leadership ends, the function's signal aborts before this client releases it.
    *
    * - If the leadership is lost, `lead` waits for `work` to finish, emits a warning, and campaigns again.
    * - If `work` throws a transient error, such as `NO_QUORUM` or `TIMEOUT`, `lead` emits a warning, resigns,
    *   and campaigns again after 500 ms.
-   * - If `work` returns, `options.signal` aborts, or the client is closed, `lead` waits for `work`, resigns
-   *   and resolves.
+   * - If `options.signal` aborts, `lead` waits for `work`, resigns and resolves.
+   * - `leadership.resign()` and `db.close()` release the leadership without waiting for `work`, so `work` may
+   *   await them. `lead` resolves when `work` has finished. Resigning a lost leadership has no effect.
    *
    * @param value - The value to publish as the leader, such as the address of this instance.
-   * @param work - Runs for as long as this client should lead. It must finish when its `signal` aborts, which
-   *   happens when the leadership is lost or `options.signal` aborts.
+   * @param work - Runs or starts the leader's task, which must stop when `signal` aborts.
    * @param options - The options of `campaign`. `timeoutMs` applies to each campaign.
    * @throws
-   * - Any other error that `work` throws before its signal aborts. `lead` resigns first.
+   * - Any other error that `work` throws as the leader. `lead` resigns first.
+   * - An error that `work` throws after `resign()`, unless it is an abort error or `FENCED`.
    * - The errors of `campaign`.
    * @example
    * ```ts
@@ -116,7 +129,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     const wasClosed = calls.driver.isClosed;
     try {
       for (;;) {
-        const end = await this.#workAsLeader(await this.campaign(value, options), work, options.signal);
+        const end = await this.#leadOnce(value, work, options);
         if (end === 'finished') return;
         if (end === 'failed') {
           await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMER_MS, signal: options.signal });
@@ -133,13 +146,16 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     }
   }
 
-  /** Runs `work` for one leadership, and resigns. */
-  async #workAsLeader(
-    leadership: Leadership<In>,
+  /** Campaigns, calls `work`, waits until that leadership ends, and releases it. */
+  async #leadOnce(
+    value: In,
     work: (leadership: Leadership<In>, signal: AbortSignal) => unknown,
-    stop: AbortSignal | undefined,
+    options: CampaignOptions,
   ): Promise<'finished' | 'lost' | 'failed'> {
+    const stop = options.signal;
     const over = new AbortController();
+    const ended = new Promise((resolve) => over.signal.addEventListener('abort', resolve));
+    const leadership = await this.#campaign(value, options, over);
     const { calls } = this.#context;
     const { driver } = calls;
     const undo = [leadership.lost, stop].map((signal) => {
@@ -148,10 +164,20 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     });
     try {
       if (!over.signal.aborted) await calls.outsideTransact(() => work(leadership, over.signal));
+      await ended;
       return leadership.lost.aborted ? 'lost' : 'finished';
     } catch (error) {
       if (leadership.lost.aborted) return 'lost';
       if (stop?.aborted === true) return 'finished';
+      if (over.signal.aborted) {
+        // The application has resigned, possibly in a `finally` block, which must not hide a failure.
+        const { reason } = over.signal;
+        const { cause, name }: Partial<Error> = Object(error);
+        const isAbortError = error === reason || cause === reason || name === 'AbortError';
+        if (isFenced(error)) driver.warn(error);
+        else if (!isAbortError) throw error;
+        return 'finished';
+      }
       if (isTransient(error)) {
         driver.warn(addErrorContext(this.#waitQueue, error, ' was resigned after an error'));
         return 'failed';
@@ -160,9 +186,9 @@ export class Election<In = Value, Out = DecodedValue<In>> {
       throw error;
     } finally {
       if (leadership.lost.aborted && !this.#context.leases.isClosing) driver.warn(leadership.lost.reason);
-      over.abort();
-      for (const each of undo) each();
+      // The listeners stay until after the release, because it may find that the lease has run out.
       await leadership.release();
+      for (const each of undo) each();
     }
   }
 
@@ -175,7 +201,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     { token, lost }: LockHandle,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
-    if (!QuorateError.is(error) || error.code !== 'FENCED') return false;
+    if (!isFenced(error)) return false;
     const { store, calls } = this.#context;
     const key = sequentialKeyText(this.#waitQueue, token);
     const deadline = new WaitDeadline(calls, this.#waitQueue, { signal });
@@ -235,6 +261,10 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 }
 
+function isFenced(error: unknown): error is QuorateError {
+  return QuorateError.is(error) && error.code === 'FENCED';
+}
+
 /**
  * The handle of the client that has won an election. It is valid until the client resigns or loses its lease.
  *
@@ -266,7 +296,7 @@ export class Leadership<In = Value> extends LockHandle {
     await namedCall(this.#context.calls, 'proclaim', this.waitQueue, written);
   }
 
-  /** Gives up the leadership. An alias of `release`. */
+  /** Gives up the leadership, and ends the `lead` call that it belongs to. An alias of `release`. */
   async resign(): Promise<void> {
     checkNoOptions(arguments[0]);
     await this.release();

@@ -50,6 +50,8 @@ export interface AcquiredLock {
   readonly token: number;
   readonly sequentialKey: string;
   readonly lease: Lease;
+  /** Called by `release` before it revokes the lease. */
+  readonly beforeRelease?: () => void;
 }
 
 /**
@@ -68,6 +70,7 @@ export class LockHandle implements AsyncDisposable {
   readonly #calls: RequestSender;
   readonly #lease: Lease;
   readonly #stopMonitoring: () => void;
+  readonly #beforeRelease: (() => void) | undefined;
   #released: Promise<void> | null = null;
 
   static {
@@ -84,11 +87,13 @@ export class LockHandle implements AsyncDisposable {
    *
    * @internal
    */
-  constructor(context: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
+  constructor(context: CoordinationContext, held: AcquiredLock) {
+    const { waitQueue, token, sequentialKey, lease } = held;
     this.waitQueue = waitQueue;
     this.token = token;
     this.#calls = context.calls;
     this.#lease = lease;
+    this.#beforeRelease = held.beforeRelease;
     lease.explainLoss = (reason) => addErrorContext(waitQueue, reason, ' was lost');
     this.#stopMonitoring = context.monitor.monitor({ key: sequentialKey, revision: token }, lease);
     lease.onUnobservedLoss = context.calls.driver.warn;
@@ -119,6 +124,7 @@ export class LockHandle implements AsyncDisposable {
    */
   async release(): Promise<void> {
     checkNoOptions(arguments[0]);
+    this.#beforeRelease?.();
     this.#stopMonitoring();
     // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A
     // lost lease is revoked in the background, without waiting.

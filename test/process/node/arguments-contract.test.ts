@@ -131,7 +131,7 @@ const API: Readonly<Record<string, Subject>> = {
     target: db.election('e'),
     methods: {
       campaign: [['v', {}], `${CALL} ttlMs`],
-      lead: [['v', noop, {}], `${CALL} ttlMs`],
+      lead: [['v', (leadership: sdk.Leadership) => leadership.resign(), {}], `${CALL} ttlMs`],
       leader: [[{}], READ],
       observe: [[{}], CALL],
     },

@@ -100,7 +100,12 @@ test('coordination calls have their own names and errors, and hide their request
     [() => db.withLock('l', fail), 'withLock l RangeError', '  lock l', '  release l'],
     [() => db.transact(fail), 'transact RangeError'],
     [async () => await (await db.semaphore('s', 2).acquire()).release(), 'acquire s', 'release s'],
-    [() => election.lead('a', (leader) => leader.proclaim('b')), 'campaign e', 'proclaim e', 'release e'],
+    [
+      () => election.lead('a', (leader) => leader.proclaim('b').then(() => leader.resign())),
+      'campaign e',
+      'proclaim e',
+      'release e',
+    ],
     [() => election.leader(), 'leader e'],
     [() => queue.push('a', { fence: held }), 'queue.push q FENCED'],
     [() => queue.take({ timeoutMs: 50 }), 'queue.take q TIMEOUT'],

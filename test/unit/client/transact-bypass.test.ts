@@ -159,7 +159,11 @@ const BACKGROUND: Readonly<
     };
     await db.queue('q').work(handler, { signal: stop.signal });
   },
-  'the function of a leader': (db, listener) => db.election('e').lead('a', listener),
+  'the function of a leader': (db, listener) =>
+    db.election('e').lead('a', async (leadership) => {
+      listener();
+      await leadership.resign();
+    }),
   'the error handler of a cache': async (db, listener, store) => {
     store.put('config', 'not JSON');
     await db.withCodec(json()).cache({ prefix: 'config' }, { onError: listener });

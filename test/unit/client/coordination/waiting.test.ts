@@ -118,7 +118,7 @@ test('lead campaigns again after a loss, also if only a rejected write has shown
     await db.election('e').lead('me', async (leadership, signal) => {
       tokens.push(leadership.token);
       if (tokens.length === 1) await Promise.all([once(signal, 'abort'), db.delete({ prefix: '~' })]);
-      if (tokens.length !== 2) return;
+      if (tokens.length !== 2) return await leadership.resign();
       store.deliversWatchEvents = false;
       await db.delete({ prefix: '~' });
       await db.put('a', '1', { fence: leadership });
@@ -131,9 +131,10 @@ test('lead campaigns again after a loss, also if only a rejected write has shown
 test('lead campaigns again after its work has met an outage', { tags: ['long'] }, async () => {
   await withStore(async (db) => {
     let runs = 0;
-    await db.election('e').lead('me', () => {
+    await db.election('e').lead('me', async (leadership) => {
       runs += 1;
       if (runs === 1) throw new QuorateError('NO_QUORUM', 'no leader');
+      await leadership.resign();
     });
     expect(runs).toBe(2);
   });
