@@ -55,7 +55,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
 
 function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
   return (
-    `The command's environment contains QUORATE_${kind} (the name), QUORATE_TOKEN (the fencing token) and ` +
+    `The command's environment contains QUORATE_${kind} (the name), QUORATE_FENCING_TOKEN and ` +
     'QUORATE_FENCE (the value for put --fence).'
   );
 }

@@ -70,7 +70,7 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
       QUORATE_ACCESS_TOKEN: connection.accessToken,
       QUORATE_USER: connection.user,
       [`QUORATE_${request.kind.toUpperCase()}`]: request.name,
-      QUORATE_TOKEN: String(held.token),
+      QUORATE_FENCING_TOKEN: String(held.token),
       QUORATE_FENCE: sequentialKeyText(held.waitQueue, held.token),
     };
     using running = await startCommand(request.line, env, {

@@ -6,8 +6,8 @@ import { waitForContenders } from '../../support/wait-queues.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 const SAYS_WHAT_IT_IS = `
-  const { QUORATE_LOCK, QUORATE_ELECTION, QUORATE_TOKEN } = process.env;
-  console.log(JSON.stringify({ name: QUORATE_LOCK ?? QUORATE_ELECTION, token: Number(QUORATE_TOKEN) }));`;
+  const { QUORATE_LOCK, QUORATE_ELECTION, QUORATE_FENCING_TOKEN: token } = process.env;
+  console.log(JSON.stringify({ name: QUORATE_LOCK ?? QUORATE_ELECTION, token: Number(token) }));`;
 /** Exits with 3 after SIGTERM, and never by itself. */
 const WAITS = `process.on('SIGTERM', () => process.exit(3)); setInterval(() => {}, 1_000);`;
 
