@@ -5,7 +5,7 @@ import { KeyvStore } from 'quorate/keyv';
 import { startTestCluster } from 'quorate/testing';
 import * as vitest from 'vitest';
 
-const cluster = await startTestCluster();
+const cluster = await startTestCluster({ nodes: 1 });
 const db = await connect(cluster.url);
 
 vitest.afterAll(async () => {

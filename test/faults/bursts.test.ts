@@ -21,7 +21,7 @@ test.for(Object.entries(KINDS))(
   'a job makes 100,000 %s concurrently, and its client keeps the job and a lock',
   { timeout: 180_000 },
   async ([, call]) => {
-    await using cluster = await startTestCluster();
+    await using cluster = await startTestCluster({ nodes: 1 });
     await using db = await connect(cluster.url);
     await using lock = await db.lock('held');
     await db.queue('jobs').push('fan out');

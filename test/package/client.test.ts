@@ -127,7 +127,7 @@ test('errors, objects and types of both packages work together, on a test cluste
      import { startTestCluster } from 'quorate/testing';
      import * as small from 'quorate-client';
 
-     await using cluster = await startTestCluster();
+     await using cluster = await startTestCluster({ nodes: 1 });
      await using ofMain: small.Db = await main.connect(cluster.url);
      await using ofSmall: main.Db = await small.connect(cluster.url);
      await using lease = await ofMain.lease({ ttlMs: 60_000 });

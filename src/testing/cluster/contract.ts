@@ -32,9 +32,10 @@ export type TestSettings = Omit<NodeSettingOptions, (typeof RESERVED_SETTINGS)[n
 /** Options of `startTestCluster`. */
 export interface TestClusterOptions {
   /**
-   * The number of nodes. `killLeader` and `partition` need 3 or 5.
+   * The number of nodes. `killLeader` and `partition` need 3 or 5. A single node starts faster, but hides
+   * replication lag.
    *
-   * @defaultValue `1`
+   * @defaultValue `3`
    */
   readonly nodes?: 1 | 3 | 5 | undefined;
   /** Settings for every node, as for `startNode`: `{ maxValueBytes: 1024, logLevel: 'info' }`. */

@@ -9,11 +9,13 @@ import {
   type TestSettings,
 } from './contract.ts';
 
-/** What each function accepts. The first size is the default. */
+/** What each function accepts. */
 const ALLOWED = {
   startTestCluster: { sizes: [1, 3, 5], keys: ['nodes', 'settings'] },
   startContainerCluster: { sizes: [3, 5], keys: ['nodes', 'settings', 'image'] },
 } as const;
+/** A single node would hide replication lag, such as a cache that is stale after a write. */
+const DEFAULT_NODE_COUNT = 3;
 /** The pages that jsdom and happy-dom pretend to be, in Jest and in vitest. */
 const TEST_ORIGINS = ['http://localhost', 'http://localhost:3000'];
 
@@ -32,7 +34,7 @@ export function checkOptions(
   const { sizes, keys } = ALLOWED[caller];
   const example = `for example ${caller}({ nodes: 3, settings: { maxValueBytes: 1024 } })`;
   requireObject(`the argument of ${caller}`, options, example);
-  const { nodes = sizes[0], settings = {}, image } = options;
+  const { nodes = DEFAULT_NODE_COUNT, settings = {}, image } = options;
   const unknown = Object.keys(options).find((key) => !keys.some((known) => known === key));
   if (unknown !== undefined) {
     throw optionError(`unknown option "${unknown}" for ${caller}; allowed: ${keys.join(', ')}`, example);

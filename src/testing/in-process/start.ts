@@ -27,7 +27,7 @@ import { LocalMember } from './member.ts';
  * - `TIMEOUT` if the nodes do not elect a leader within 30 seconds.
  * @example
  * ```ts
- * await using cluster = await startTestCluster({ nodes: 3 });
+ * await using cluster = await startTestCluster();
  * await using db = await connect(cluster.url);
  * await cluster.killLeader();
  * ```

@@ -11,7 +11,7 @@ test('a node reports writes, reads and failed writes on its diagnostics channel'
   const listen = (report: unknown): void => void reports.push(report);
   subscribe(CHANNEL, listen);
   onTestFinished(() => void unsubscribe(CHANNEL, listen));
-  await using cluster = await startTestCluster();
+  await using cluster = await startTestCluster({ nodes: 1 });
   await using db = await connect(cluster.url, { timeoutMs: 30_000 });
 
   await db.put('key', 'value');

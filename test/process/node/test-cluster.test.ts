@@ -27,7 +27,7 @@ afterEach(async () => {
 test('one node serves under fake timers, and keeps its port and its data through a kill', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  await using cluster = await startTestCluster({ settings: { maxValueBytes: 4 } });
+  await using cluster = await startTestCluster({ nodes: 1, settings: { maxValueBytes: 4 } });
   await using db = await connect(cluster.url, PATIENT);
   await db.put('a', '1');
   await expect(db.put('a', '12345')).rejects.toMatchObject({ code: 'VALUE_TOO_LARGE' });
@@ -47,7 +47,7 @@ test('one node serves under fake timers, and keeps its port and its data through
 });
 
 test('a call that makes no sense is rejected, and says what to do', async () => {
-  const cluster = await startTestCluster();
+  const cluster = await startTestCluster({ nodes: 1 });
   const needsThree = { code: 'INVALID_ARGUMENT', details: { hint: expect.stringContaining('nodes: 3') } };
   await expect(cluster.killLeader()).rejects.toMatchObject(needsThree);
   await expect(cluster.partition()).rejects.toMatchObject(needsThree);
@@ -72,8 +72,9 @@ test.each<readonly [unknown, string]>([
   });
 });
 
-test('three nodes keep every write through kills of their leaders', LONG, async () => {
-  await using cluster = await startTestCluster({ nodes: 3 });
+test('the default three nodes keep every write through kills of their leaders', LONG, async () => {
+  await using cluster = await startTestCluster();
+  expect(cluster.nodes).toHaveLength(3);
   await using db = await connect(cluster.url, PATIENT);
   for (const round of [1n, 2n, 3n]) {
     const killed = await cluster.killLeader();
@@ -126,7 +127,7 @@ test('calls that overlap take turns, and close cancels one that waits', LONG, as
 
 test('twenty clusters concurrently have separate stores', LONG, async () => {
   const counts = Array.from({ length: 20 }, async () => {
-    await using cluster = await startTestCluster();
+    await using cluster = await startTestCluster({ nodes: 1 });
     await using db = await connect(cluster.url, PATIENT);
     await db.increment('count', 1n);
     await cluster.restart('n1');
