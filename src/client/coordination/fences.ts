@@ -9,7 +9,7 @@ import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions, LockIdentifier, LockToken } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** A fenced prefix, as returned by `fences.list`. */
 export interface FencedPrefixInfo {
@@ -95,6 +95,7 @@ export class Fences {
         unwrapReadResponse('fenceList', response).result;
       for (const { prefix, waitQueue, principal } of fences) {
         if (!this.#view.contains(prefix)) continue;
+        checkNotAborted(options.signal);
         yield { prefix: this.#view.nameOf(prefix), waitQueue: keyText(waitQueue), principal };
       }
       after = fences.at(-1)?.prefix ?? null;

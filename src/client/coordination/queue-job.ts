@@ -237,6 +237,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
       if (code !== null) {
         throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
           outcome: 'unknown',
+          cause: limits.signal?.reason,
         });
       }
       await this.#calls.waitAtMost(claim.settled, { ...limits, timeoutMs: Math.max(1, leftMs()) });

@@ -15,6 +15,7 @@ import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
+import { checkNotAborted } from '../requests/responses.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { JobInfo } from './queue-job.ts';
 
@@ -72,6 +73,7 @@ export class QueueStore<Out> {
     const range = { after, before: '~', size: PAGE_JOBS };
     for await (const ids of this.#pages(directoriesOf([status]), range, limits)) {
       for (const job of await Promise.all(ids.map((id) => this.get(id, limits)))) {
+        checkNotAborted(limits.signal);
         if (job?.status === status) yield job;
       }
     }

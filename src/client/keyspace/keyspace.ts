@@ -372,7 +372,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         const limits = this.#calls.limits(given);
         const plan = this.#planScan(range, given, checkScanOptions(given), () => limits);
         const rest = this.#view.after(plan.range, given.after, plan.terms.reverse);
-        return rest && { ...plan, range: rest };
+        return rest && { ...plan, range: rest, signal: limits.signal };
       }, this.#view);
     return { [Symbol.asyncIterator]: entries };
   }
@@ -427,7 +427,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * complete.
    *
    * @param range - A prefix, or a start and an end key.
-   * @param options - The timeout of the initial load, the signal that closes the cache, and an error handler.
+   * @param options - The timeout and abort signal of the initial load, and an error handler.
    * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {

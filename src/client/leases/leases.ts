@@ -20,7 +20,7 @@ import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
-import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
 import { Lease } from './lease.ts';
 
@@ -346,7 +346,10 @@ export class Leases {
         'leaseList',
         response,
       ).result;
-      yield* leases.map(withBigintJson);
+      for (const lease of leases) {
+        checkNotAborted(options.signal);
+        yield withBigintJson(lease);
+      }
       after = leases.at(-1)?.id ?? null;
       if (!more || after === null) return;
     }

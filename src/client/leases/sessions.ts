@@ -7,7 +7,7 @@ import { withBigintJson } from '../arguments/bigint-json.ts';
 import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** The state of a session when the cluster responded. */
 export interface SessionState {
@@ -56,7 +56,10 @@ export class Sessions {
         'sessionList',
         response,
       ).result;
-      yield* sessions.map(withBigintJson);
+      for (const session of sessions) {
+        checkNotAborted(options.signal);
+        yield withBigintJson(session);
+      }
       after = sessions.at(-1)?.id ?? null;
       if (!more || after === null) return;
     }

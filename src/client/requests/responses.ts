@@ -9,6 +9,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { ReadResponse, ResponseMessage } from '../engine/state/request.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 
 /** The result of `put`. */
 export interface PutResult<Out = Uint8Array> {
@@ -162,4 +163,9 @@ export function toDeleteResult<Out>(
 ): DeleteResult<Out> {
   const { deleted, revision, previous } = response;
   return { deleted, revision, previous: previous.map((record) => view.entry(record)) };
+}
+
+/** Throws ABORTED if the signal has aborted. Called for each item of a response, which can have many. */
+export function checkNotAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw alreadyAbortedError(signal);
 }

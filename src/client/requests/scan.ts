@@ -11,7 +11,7 @@ import { rangeAfter } from '../arguments/ranges.ts';
 import type { CancellableCall } from './driver.ts';
 import type { RecordPage } from './read-queries-and-pages.ts';
 import { pageFromResponse, queryAtRevision } from './read-queries-and-pages.ts';
-import { unwrapReadResponse } from './responses.ts';
+import { checkNotAborted, unwrapReadResponse } from './responses.ts';
 import { mergeScanResults, splitStep } from './split-steps.ts';
 
 export interface ScanPlan {
@@ -33,13 +33,16 @@ interface PageFetch {
  * loop. It returns null if there is nothing to scan.
  */
 export async function* iterateScanEntries<Out>(
-  plan: () => ScanPlan | null,
+  plan: () => (ScanPlan & { readonly signal: AbortSignal | undefined }) | null,
   view: KeyspaceView<never, Out>,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
   const planned = plan();
   if (planned === null) return;
   for await (const { records } of fetchPages(planned)) {
-    for (const record of records) yield view.entry(record, planned.terms);
+    for (const record of records) {
+      checkNotAborted(planned.signal);
+      yield view.entry(record, planned.terms);
+    }
   }
 }
 

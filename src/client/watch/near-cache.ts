@@ -38,7 +38,7 @@ export interface CacheOptions {
    */
   readonly timeoutMs?: number | undefined;
 
-  /** Closes the cache. During the initial load, the call rejects with `ABORTED`. */
+  /** Cancels the initial load, so that the call rejects with `ABORTED`. It does not close a loaded cache. */
   readonly signal?: AbortSignal | undefined;
 
   /**
@@ -51,11 +51,12 @@ export interface CacheOptions {
 
   /**
    * Called with a `VALUE_INVALID` error for each entry that the codec cannot decode. The cache keeps the last
-   * valid entry of that key, or omits the key if it has seen none. If this function throws, the cache closes.
+   * valid entry of that key, or omits the key if it has seen none. If this function throws or rejects, the
+   * cache closes, and its reads throw that error.
    *
    * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
-  readonly onError?: ((error: QuorateError, entry: Entry<unknown>) => void) | undefined;
+  readonly onError?: ((error: QuorateError, entry: Entry<unknown>) => unknown) | undefined;
 }
 
 const CONFIRM_MS = 1_000;
@@ -97,9 +98,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #changedAt = 0;
   #watch: Watch<Out> | null = null;
   #cancelPause: () => void = () => {};
-  #releaseSignal: () => void = () => {};
   /** The error that closed the cache; null while the cache is open. */
-  #end: QuorateError | null = null;
+  #end: unknown = null;
 
   static {
     defineCustomInspect(this, (it) => ({
@@ -131,10 +131,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     void this.#calls.outsideTransact(() => this.#runWatchLoop(options.timeoutMs));
     try {
       await this.#waitFor(1, this.#calls.startLimits(options));
-      if (options.signal?.aborted === true) this.close();
-      if (this.#end === null) {
-        this.#releaseSignal = this.#calls.driver.onAbort(options.signal, () => this.close());
-      }
     } catch (error) {
       this.close();
       throw error;
@@ -262,7 +258,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     checkOptionNames('changes', options);
     const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ; ) {
-      if (signal?.aborted === true || this.#end?.code === 'CLOSED') return;
+      if (signal?.aborted === true || (QuorateError.is(this.#end) && this.#end.code === 'CLOSED')) return;
       if (seen !== this.#changedAt) {
         seen = this.#changedAt;
         yield seen;
@@ -292,13 +288,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     return this.#entries;
   }
 
-  #closeWith(reason: QuorateError): void {
+  #closeWith(reason: unknown): void {
     if (this.#end !== null) return;
     this.#end = reason;
     this.#watch?.close();
     this.#age.close();
     this.#cancelPause();
-    this.#releaseSignal();
     this.#changed.notifyAll();
   }
 
@@ -326,10 +321,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   async #closeOrWaitBeforeRetry(error: unknown): Promise<void> {
-    if (!QuorateError.is(error)) {
-      return this.#closeWith(new QuorateError('INTERNAL', String(error), { cause: error }));
-    }
-    if (error.code === 'COMPACTED') return;
+    if (QuorateError.is(error) && error.code === 'COMPACTED') return;
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
     if (!isTransient(error) || this.#entries === null) return this.#closeWith(error);
     await new Promise<void>((resolve) => {
@@ -344,6 +336,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #applyBatch(batch: WatchBatch<Out>): void {
     // Decode first, so that `onError` does not see half a revision in the cache.
     const changes = batch.events.map(({ key, entry }) => [key, entry && this.#lastGood(entry)] as const);
+    if (this.#end !== null) return;
     const entries = batch.type === 'snapshot' ? this.#loading : this.#entries;
     for (const [key, entry] of changes) {
       if (entry === undefined) entries?.delete(key);
@@ -373,10 +366,19 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       return entry;
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
-      this.#onError(error, entry);
+      if (this.#end === null) void this.#report(error, entry);
       const held = this.#entries?.get(entry.key);
       // After a reload, the key may have been deleted and created again.
       return held?.createRevision === entry.createRevision ? held : undefined;
+    }
+  }
+
+  /** Calls `onError`, and closes the cache if it fails. Never rejects. */
+  async #report(error: QuorateError, entry: Entry<Out>): Promise<void> {
+    try {
+      await this.#onError(error, entry);
+    } catch (thrown) {
+      this.#closeWith(thrown ?? error);
     }
   }
 }

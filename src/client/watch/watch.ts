@@ -112,8 +112,13 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
     checkNoOptions(arguments[0]);
+    this.#closeWith('the watch was closed');
+  }
+
+  /** Closes the watch. If it has not started yet, `started` rejects with `reason` as the cause. */
+  #closeWith(reason: unknown): void {
     if (this.#closed.signal.aborted) return;
-    this.#closed.abort();
+    this.#closed.abort(reason);
     this.#release();
     this.#stream?.close();
     this.#queue.stop();
@@ -156,8 +161,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   #closeOnAbort(signal: AbortSignal): void {
-    if (signal.aborted) this.close();
-    else this.#release = this.#calls.driver.onAbort(signal, () => this.close());
+    if (signal.aborted) this.#closeWith(signal.reason);
+    else this.#release = this.#calls.driver.onAbort(signal, (reason) => this.#closeWith(reason));
   }
 
   async #beginSnapshot(plan: ResolvedWatchParams): Promise<StartedWatch> {

@@ -35,7 +35,8 @@ const CALLS: Readonly<Record<string, LongRunningCall>> = {
   'watch from a revision': watchFrom(1),
   'watch from a snapshot': watchFrom('snapshot'),
   cache: {
-    run: async (db, signal, act) => await each((await db.cache({ prefix: '' }, { signal })).changes(), act),
+    run: async (db, signal, act) =>
+      await each((await db.cache({ prefix: '' }, { signal })).changes({ signal }), act),
     trigger: (other) => other.put('key', ''),
     returnsHandle: true,
   },

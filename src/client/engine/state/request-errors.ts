@@ -75,12 +75,23 @@ export function abortedError(request: PendingRequest, reason: unknown): QuorateE
   const outcome = currentFailureOutcome(request);
   const effect =
     outcome === 'unknown' ? 'it had been sent and may still be applied' : 'it will not be applied';
-  const subject = isWrite(request) ? `the write was aborted; ${effect}` : 'the call was aborted';
+  const subject = isWrite(request)
+    ? `the write ${describeAbort(reason)}; ${effect}`
+    : `the call ${describeAbort(reason)}`;
   return new QuorateError('ABORTED', subject, { outcome, cause: reason });
 }
 
 export function alreadyAbortedError({ reason }: AbortSignal): QuorateError {
-  return new QuorateError('ABORTED', 'the call was aborted', { outcome: 'not-applied', cause: reason });
+  return new QuorateError('ABORTED', `the call ${describeAbort(reason)}`, {
+    outcome: 'not-applied',
+    cause: reason,
+  });
+}
+
+/** Includes the signal's reason, which tells a timeout from a shutdown or a lost lock. */
+function describeAbort(reason: unknown): string {
+  const text: unknown = Object(reason).message ?? reason;
+  return typeof text === 'string' ? `was aborted (${text})` : 'was aborted';
 }
 
 /**

@@ -103,7 +103,7 @@ export class InitRequests {
       throw invalidArgumentError('timeoutMs and minUptimeMs must be non-negative integers');
     }
     if (this.#isClosed) throw shuttingDownError();
-    if (signal?.aborted === true) throw abortedError();
+    if (signal?.aborted === true) throw abortedError(signal.reason);
     const firstRules = access === undefined ? null : this.#owner.encodeInitialRules(access);
     const result = new Deferred<InitResult>();
     const deadline = this.#clock.now() + timeoutMs;
@@ -115,7 +115,7 @@ export class InitRequests {
       rejectedAt: null,
       wasEmpty: false,
     };
-    const abort = (): void => this.#settleRequest(request, abortedError());
+    const abort = (): void => this.#settleRequest(request, abortedError(signal?.reason));
     signal?.addEventListener('abort', abort);
     this.#open.add(request);
     this.#attemptAllRequests();
@@ -197,6 +197,6 @@ function shuttingDownError(): QuorateError {
   return new QuorateError('SHUTTING_DOWN', 'the node is stopping', { outcome: 'unknown' });
 }
 
-function abortedError(): QuorateError {
-  return new QuorateError('ABORTED', 'init was canceled');
+function abortedError(cause: unknown): QuorateError {
+  return new QuorateError('ABORTED', 'init was canceled', { cause });
 }
