@@ -121,6 +121,11 @@ export class Engine {
     return this.#connections.view.limits;
   }
 
+  /** The highest revision that a node has reported in a response or on a watch. */
+  get seenRevision(): number {
+    return this.#history.revision;
+  }
+
   /** Changes only at the first handshake, and when the client follows a recovery. */
   get clusterId(): string | null {
     return this.#connections.view.clusterId;

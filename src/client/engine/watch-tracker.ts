@@ -103,6 +103,14 @@ export class WatchTracker {
     if (watch !== undefined) this.#sendFlowControlCredit(watch);
   }
 
+  /** Asks the node of a watch for a progress message, unless a request is already pending. */
+  requestProgress(id: WatchId): void {
+    const attachment = this.#open.get(id)?.attachment ?? null;
+    if (attachment === null || attachment.awaitsProgress === true) return;
+    attachment.awaitsProgress = true;
+    this.#outbox.add(attachment.link.connection, { type: 'requestProgress', id: attachment.request });
+  }
+
   status(id: WatchId, now: Millis): WatchStatus | null {
     const watch = this.#open.get(id);
     if (watch === undefined) return null;

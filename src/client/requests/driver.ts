@@ -58,6 +58,8 @@ export interface WatchStream {
    * more.
    */
   consumed(bytes: number): void;
+  /** Asks the node for an extra progress report. */
+  requestProgress(): void;
   /** Closes the watch. */
   close(): void;
   /** Returns the status of the watch; null once the watch has closed. */
@@ -106,6 +108,10 @@ export class EngineDriver {
 
   get limits(): ClientLimits | null {
     return this.#engine.limits;
+  }
+
+  get seenRevision(): number {
+    return this.#engine.seenRevision;
   }
 
   /** Returns the time of a monotonic clock, in milliseconds. */
@@ -298,6 +304,10 @@ export class EngineDriver {
     return {
       consumed: (bytes) => {
         this.#engine.watches.consumed(id, bytes);
+        this.#scheduleFlush();
+      },
+      requestProgress: () => {
+        this.#engine.watches.requestProgress(id);
         this.#scheduleFlush();
       },
       close: () => {

@@ -1,5 +1,5 @@
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
+import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import {
   checkDuration,
@@ -61,6 +61,8 @@ export interface CacheOptions {
 
 const CONFIRM_MS = 1_000;
 const MIN_CONFIRM_MS = 100;
+const FIRST_POLL_DELAY_MS = 1;
+const POLL_BACKOFF_FACTOR = 1.4;
 
 /**
  * An in-memory copy of a key range, returned by `db.cache` and kept up to date by a watch. Reads are
@@ -212,21 +214,57 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Waits until the cache has reached a revision. Use it to read your own writes.
+   * Waits until the cache contains everything that this client has written or read, through any namespace or
+   * method. That covers the calls that have completed, so await a write first.
    *
-   * @param revision - The revision to wait for, such as the `revision` that a put returned.
+   * @param options - The timeout and abort signal.
+   * @throws
+   * - `TIMEOUT` if the cache does not catch up in time.
+   * - `CLOSED` if the cache is closed first.
+   */
+  waitFor(options?: CallOptions): Promise<void>;
+  /**
+   * Waits until the cache has reached a revision, which need not have changed a cached key.
+   *
+   * @param revision - The revision to wait for, such as that of another client's write. With `undefined`, the
+   *   call waits for this client's writes and reads.
    * @param options - The timeout and abort signal.
    * @throws
    * - `TIMEOUT` if the cache does not reach the revision in time.
    * - `CLOSED` if the cache is closed first.
    */
-  async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
+  waitFor(revision: number | undefined, options?: CallOptions): Promise<void>;
+  async waitFor(
+    revision: number | CallOptions = this.#calls.driver.seenRevision,
+    options: CallOptions = {},
+  ): Promise<void> {
+    if (typeof revision === 'object') {
+      checkArgumentCount(arguments, 1);
+      return await this.waitFor(undefined, revision);
+    }
     const given = optionsOfRead('call', options);
     checkInteger('revision', revision, 0);
-    // This call sends nothing, so the client's queue does not extend its timeout.
+    // This call queues nothing, so the client's queue does not extend its timeout.
     const { timeoutMs, signal } = this.#calls.limits(given);
     if (signal?.aborted === true) throw alreadyAbortedError(signal);
-    await this.#waitFor(revision, { timeoutMs, signal });
+    if (this.#revision >= revision) return;
+    const stopPolling = this.#pollProgress();
+    await this.#waitFor(revision, { timeoutMs, signal }).finally(stopPolling);
+  }
+
+  /**
+   * Requests progress reports until the returned function is called. Only such a report shows that a revision
+   * changed no cached key, and the next periodic report may be `confirmMs` away. A follower applies a write a
+   * few milliseconds after the leader, so the request is repeated with a backoff.
+   */
+  #pollProgress(): () => void {
+    let cancel: () => void;
+    const poll = (delayMs: number): void => {
+      this.#watch?.requestProgress();
+      cancel = this.#calls.driver.schedule(delayMs, () => poll(delayMs * POLL_BACKOFF_FACTOR));
+    };
+    poll(FIRST_POLL_DELAY_MS);
+    return () => cancel();
   }
 
   async #waitFor(revision: number, limits: TimeoutAndSignal): Promise<void> {
@@ -334,6 +372,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   #applyBatch(batch: WatchBatch<Out>): void {
+    // A lagging node repeats its revision for every poll, which must not wake all waiting calls.
+    if (batch.type === 'progress' && batch.revision === this.#revision) return;
     // Decode first, so that `onError` does not see half a revision in the cache.
     const changes = batch.events.map(({ key, entry }) => [key, entry && this.#lastGood(entry)] as const);
     if (this.#end !== null) return;

@@ -109,6 +109,11 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return this.#stream?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
+  /** Asks the node for an extra progress batch. @internal */
+  requestProgress(): void {
+    this.#stream?.requestProgress();
+  }
+
   /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
     checkNoOptions(arguments[0]);

@@ -83,6 +83,68 @@ test('the time that the host sleeps counts toward the age of a cache, and a cloc
   expect(cache.ageMs).toBeGreaterThan(0);
 });
 
+// Guarantees: WATCH-4
+test.each<[string, (db: Db, store: StoreNode) => Promise<unknown>]>([
+  ['transact', (db) => db.transact((tx) => tx.put('c/a', '1'))],
+  ['a put through another view', (db) => db.namespace('c/').withCodec(json()).put('a', 1)],
+  ['txn', (db) => db.txn({ do: [{ increment: 'c/a' }] })],
+  [
+    "a read of another client's write",
+    (db, store) => Promise.resolve(store.put('c/a', '1')).then(() => db.get('c/a')),
+  ],
+])('waitFor without a revision waits for %s', async (_, call) => {
+  await withStore(async (db, store) => {
+    await using cache = await db.cache({ prefix: 'c/' });
+    store.deliversWatchEvents = false;
+    await cache.waitFor();
+    await call(db, store);
+    await expect(cache.waitFor({ timeoutMs: 10 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+    store.deliversWatchEvents = true;
+    store.put('other', '');
+    await cache.waitFor();
+    expect(cache.get('c/a')?.text()).toBe('1');
+  });
+});
+
+// The clock of a StoreNode stands still, so it sends no periodic progress.
+test('waitFor reaches a revision outside the cached range, also after a reconnect', async () => {
+  await withStore(async (db, store) => {
+    await using cache = await db.cache({ prefix: 'c/' }, { confirmMs: 600_000 });
+    await cache.waitFor((await db.put('other', '')).revision);
+    store.node.connections[0]?.destroy();
+    store.put('other', '');
+    await cache.waitFor(store.revision);
+    expect(cache.revision).toBe(store.revision);
+  });
+});
+
+test('calls that wait for a lagging node share one progress request, and repeat it', async () => {
+  await withStore(async (db, store) => {
+    await using cache = await db.cache({ prefix: 'c/' }, { confirmMs: 600_000 });
+    await db.get('round trip');
+    store.deliversWatchEvents = false;
+    const waits = [3, 1, 2].map((ahead) => cache.waitFor(store.revision + ahead));
+    for (let trip = 0; trip < 5; trip += 1) await db.get('round trip');
+    expect(store.progressRequestCount).toBe(1);
+    store.deliversWatchEvents = true;
+    for (const index of [1, 2, 0]) {
+      store.put('other', '');
+      await waits[index];
+    }
+  });
+});
+
+test('waitFor rejects the result or the promise of a write in place of its revision', async () => {
+  await withStore(async (db) => {
+    await using cache = await db.cache({ prefix: '' });
+    const put = db.put('a', '');
+    for (const wrong of [put, await put, null]) {
+      const waiting: unknown = Reflect.apply(cache.waitFor.bind(cache), null, [wrong]);
+      await expect(waiting).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
+  });
+});
+
 test('waiting for a revision that does not arrive ends with the timeout or the signal', async () => {
   await withStore(async (db) => {
     await using cache = await db.cache({ prefix: '' });

@@ -44,6 +44,7 @@ export class StoreNode implements AsyncDisposable {
   });
   clusterTimeMs = 0;
   maxPageRecords = 2;
+  progressRequestCount = 0;
   readonly queries: AnyQuery[] = [];
   /** Called before each operation is applied. */
   beforeWrite: (operation: Operation) => void = () => {};
@@ -111,6 +112,10 @@ export class StoreNode implements AsyncDisposable {
       this.#watches.open({ connection, principal: 'address:127.0.0.1' }, message, null, 0);
     }
     if (message.type === 'credit') this.#watches.credit(connection, message.id, message.bytes);
+    if (message.type === 'requestProgress') {
+      this.progressRequestCount += 1;
+      this.#watches.requestProgress(connection, message.id);
+    }
     if (message.type === 'cancel') this.#watches.cancel(connection, message.id);
     this.#turn();
   }
