@@ -77,7 +77,7 @@ export type { WatchStatus } from './engine/watch-tracker.ts';
 export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
 export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
-export type { Transaction } from './keyspace/transact.ts';
+export type { Transaction, TransactResult } from './keyspace/transact.ts';
 export type {
   CountStep,
   DeleteStep,

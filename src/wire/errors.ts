@@ -185,6 +185,13 @@ export interface ErrorDetails {
   readonly retryAfterMs?: number;
   /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */
   readonly currentRevision?: number;
+  /**
+   * For a `CONFLICT` of `transact`: a key that another write has changed, or the start of such a range. It
+   * includes the prefix of its namespace.
+   */
+  readonly key?: string;
+  /** If `key` is the start of a range: its end (exclusive), or `''` if it has no upper bound. */
+  readonly rangeEnd?: string;
   /** The fencing token of the lock's current holder; 0 if the lock is free. */
   readonly current?: number;
   /** The limit that the request exceeded. Size limits are in bytes. */

@@ -100,8 +100,24 @@ export function keyOrRangeToWire(
  * Returns the keys of a range that follow `key`, or that precede it if `reverse` is set. Returns null if
  * there are none. The result lies within the range, even if `key` does not.
  */
-export function rangeAfter({ start, end }: KeyRange, key: Uint8Array, reverse: boolean): KeyRange | null {
-  const bound = reverse ? new Uint8Array(key) : successorOf(key);
+export function rangeAfter(range: KeyRange, key: Uint8Array, reverse: boolean): KeyRange | null {
+  return cutRange(range, reverse ? new Uint8Array(key) : successorOf(key), reverse);
+}
+
+/** Returns the parts of a range that lie outside all `holes`, in key order. No hole may be empty or a key. */
+export function subtractRanges(range: KeyRange, holes: readonly KeyRange[]): readonly KeyRange[] {
+  let parts = [range];
+  for (const { start, end } of holes) {
+    const isBounded = end !== null && end.length > 0;
+    parts = parts
+      .flatMap((part) => [cutRange(part, start, true), isBounded ? cutRange(part, end, false) : null])
+      .filter((part) => part !== null);
+  }
+  return parts;
+}
+
+/** Returns the keys of a range from `bound` on, or those before it if `reverse` is set; null for none. */
+function cutRange({ start, end }: KeyRange, bound: Uint8Array, reverse: boolean): KeyRange | null {
   const isAfterStart = compareKeys(bound, start) > 0;
   const isBeforeEnd = end === null || end.length === 0 || compareKeys(bound, end) < 0;
   if (reverse) return isAfterStart ? { start, end: isBeforeEnd ? bound : end } : null;

@@ -7,46 +7,77 @@
  * needs no bookkeeping in the client.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
+import type { Compare, Fence, KeyRange, Operation } from '../../wire/messages/client-protocol.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import type { CompletionTarget } from '../arguments/job-options.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { unwrapWriteResponse } from '../requests/responses.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { splitStep } from '../requests/split-steps.ts';
 import type { BufferedTxn } from './transact.ts';
+import { deleteStep } from './write-buffer.ts';
 
 type DeleteStep = Extract<Operation, { type: 'delete' }>;
 
 /**
- * Returns false if a comparison did not hold and nothing was written. `fenced` is the `fence` option of the
- * call.
+ * Returns the revision of the commit, or null if a comparison did not hold and nothing was written. `fenced`
+ * is the `fence` option of the call.
  */
 export async function commitTransaction(
   calls: RequestSender,
   { when, do: writes, jobs }: BufferedTxn,
   fenced: { readonly fence?: Fence },
   limits: TimeoutAndSignal,
-): Promise<boolean> {
+): Promise<number | null> {
   for (const job of jobs) job.checkUnfinished();
   // A step carries one fence. Without writes, a second deletion of a payload carries that of the call.
   const carriers =
     writes.length === 0 && fenced.fence !== undefined ? jobs.slice(0, 1).map(deletionOf) : writes;
-  const steps = [...jobs.map(completionOf), ...carriers.map((step) => ({ ...step, ...fenced }))];
+  const fencedSteps = carriers.map((step) =>
+    splitStep(Array.isArray(step) ? step : [step], (part) => ({ ...part, ...fenced })),
+  );
+  const steps = [...jobs.map(completionOf), ...fencedSteps];
   const sent = calls
     .write(limits, { type: 'txn', when, do: steps, otherwise: [] })
     .then((response) => unwrapWriteResponse('txn', response));
-  const { succeeded } = await sent.catch((error: unknown) => {
+  const { succeeded, revision } = await sent.catch((error: unknown) => {
     if (QuorateError.is(error)) throwIfJobRejected(error, jobs);
     return withFenceErrorContext(fenced.fence, sent);
   });
-  if (succeeded) {
-    for (const job of jobs) job.onCommit();
-  }
-  return succeeded;
+  if (!succeeded) return null;
+  for (const job of jobs) job.onCommit();
+  return revision;
+}
+
+/**
+ * Returns a key or range whose comparison fails, given the comparisons of a rejected commit. The response to
+ * the commit does not name it, so this function evaluates each comparison again in a read. Returns undefined
+ * if that read fails, or if all comparisons hold again.
+ */
+export async function findConflict(
+  calls: RequestSender,
+  when: readonly Compare[],
+  limits: () => TimeoutAndSignal,
+): Promise<KeyRange | undefined> {
+  const first = when[0]?.target;
+  if (when.every(({ target }) => target === first)) return first;
+  const empty = { type: 'txn', when: [], do: [], otherwise: [] } as const;
+  // Nested comparisons count against `maxTxnOps`, so all of them may not fit into one request.
+  const middle = Math.floor(when.length / 2);
+  const searches = [when.slice(0, middle), when.slice(middle)].map(async (half) => {
+    const { timeoutMs, signal } = limits();
+    const brief = { timeoutMs: Math.min(timeoutMs, CLEANUP_LIMITS.timeoutMs), signal };
+    const query = { ...empty, do: half.map((compare) => ({ ...empty, when: [compare] })) };
+    const { results } = unwrapReadResponse('txn', await calls.read(brief, () => query)).result;
+    return half[results.findIndex((result) => result.type === 'txn' && !result.succeeded)]?.target;
+  });
+  // The caller must get CONFLICT even if the search fails.
+  const [lower, upper] = await Promise.all(searches).catch(() => []);
+  return lower ?? upper;
 }
 
 function deletionOf({ key }: CompletionTarget): DeleteStep {
-  return { type: 'delete', target: { start: key, end: null }, conditions: [], returnPrevious: false };
+  return deleteStep({ start: key, end: null });
 }
 
 /**

@@ -67,10 +67,10 @@ import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import { Watch } from '../watch/watch.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
-import { commitTransaction } from './commit.ts';
+import { commitTransaction, findConflict } from './commit.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { type RevertOptions, type RevertResult, revert } from './revert.ts';
-import { type Transaction, type TransactionBody, transact } from './transact.ts';
+import { type Transaction, type TransactionBody, type TransactResult, transact } from './transact.ts';
 import { TransactionTurn } from './transaction-turns.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
@@ -504,11 +504,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    *
    * @param body - The function, which reads and writes through its `tx` argument.
    * @param options - The maximum number of attempts, and a fencing token.
-   * @returns The result of the run of `body` that committed.
+   * @returns The result of the run of `body` that committed. {@link transactWithMetadata} also returns the
+   *   revision.
    * @throws
-   * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
+   * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes. `details.key` and
+   *   `details.rangeEnd` name a key or range that has changed, if one is known.
    * - `TOO_MANY_OPERATIONS` if the reads, or the writes, pushes and completions, exceed `maxTxnOps` (128 by
-   *   default). A range counts as two reads, however many keys it has.
+   *   default). A range counts as two reads or one write, however many keys it has.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    * - `FENCED` if this worker no longer holds a job that was passed to `tx.complete`.
    * - Any error that `body` throws.
@@ -517,6 +519,27 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
+    checkArgumentCount(arguments, 2);
+    return (await this.transactWithMetadata(body, options)).result;
+  }
+
+  /**
+   * Like {@link transact}, but also returns the revision of the commit, for an ETag, `ifRevision` or
+   * `minRevision`.
+   *
+   * @param body - The function, which reads and writes through its `tx` argument.
+   * @param options - The maximum number of attempts, and a fencing token.
+   * @throws The errors of `transact`.
+   * @example
+   * ```ts
+   * const { revision } = await db.transactWithMetadata((tx) => tx.put('color', 'red'));
+   * await db.put('color', 'green', { ifRevision: revision });
+   * ```
+   */
+  async transactWithMetadata<Result>(
+    body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
+    options: TransactOptions = NO_OPTIONS,
+  ): Promise<TransactResult<Result>> {
     checkArguments('transact', arguments, 2);
     this.#calls.checkOutsideTransact('transact', 'the tx of the enclosing call');
     return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
@@ -545,7 +568,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return this.#calls.outsideTransact(work);
   }
 
-  async #transact<Result>(body: TransactionBody<In, Out, Result>, options: TransactOptions): Promise<Result> {
+  async #transact<Result>(
+    body: TransactionBody<In, Out, Result>,
+    options: TransactOptions,
+  ): Promise<TransactResult<Result>> {
     if (typeof body !== 'function') throw invalidArgumentError('transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.
@@ -579,10 +605,11 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async (txn) => {
-        const succeeded = await commitTransaction(this.#calls, txn, checked, limits());
-        if (succeeded) releases.push(...txn.jobs.map(({ released }) => released));
-        return succeeded;
+        const revision = await commitTransaction(this.#calls, txn, checked, limits());
+        if (revision !== null) releases.push(...txn.jobs.map(({ released }) => released));
+        return revision;
       },
+      findConflict: (when) => findConflict(this.#calls, when, limits),
     });
     if (releases.length > 0) {
       // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an

@@ -1,22 +1,17 @@
 /**
  * Runs a function as an optimistic transaction, without locks:
  *
- * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
+ * 1. The function runs. All its reads see one revision, and its writes are buffered (write-buffer.ts).
  * 2. The writes are sent as one transaction, on the condition that no key or range (range-reads.ts) that was
  *    read has changed.
  * 3. If one has changed, the function runs again, until the attempts or the time are used up. It first waits
  *    for the conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import type {
-  Compare,
-  KeyRange,
-  KvRecord,
-  Operation,
-  ScanQuery,
-} from '../../wire/messages/client-protocol.ts';
+import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
   checkAmount,
@@ -30,7 +25,7 @@ import {
   withoutIndex,
 } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import { visibleSubranges } from '../arguments/internal-keys.ts';
 import {
   type Completable,
   type CompletionTarget,
@@ -42,7 +37,7 @@ import {
   toPush,
 } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
-import { keyBytes, keyText } from '../arguments/keys.ts';
+import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
 import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
@@ -50,6 +45,7 @@ import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
+import { type BufferedWrite, type CommitStep, WriteBuffer } from './write-buffer.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that
@@ -69,14 +65,16 @@ export interface TransactContext<In, Out> {
   readonly read: ReadAtRevision;
   /** Like `read`, for one page of a range. */
   readonly readPage: (query: ScanQuery, atRevision: number | undefined) => Promise<RecordPage>;
-  /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
-  readonly commit: (txn: BufferedTxn) => Promise<boolean>;
+  /** Sends the transaction. Returns its revision, or null if a comparison failed and nothing was written. */
+  readonly commit: (txn: BufferedTxn) => Promise<number | null>;
+  /** Returns the target of a comparison that made a commit fail, if it can be determined. */
+  readonly findConflict: (when: readonly Compare[]) => Promise<KeyRange | undefined>;
   readonly pause: (maxMs: number) => Promise<void>;
 }
 
 export interface BufferedTxn {
   readonly when: readonly Compare[];
-  readonly do: readonly Extract<Operation, { type: 'put' | 'delete' | 'increment' | 'queuePush' }>[];
+  readonly do: readonly CommitStep[];
   /** The jobs that the commit completes. */
   readonly jobs: readonly CompletionTarget[];
 }
@@ -88,27 +86,47 @@ export interface BufferedTxn {
  */
 const BACKOFF_BASE_MS = 25;
 
+/**
+ * The result of `transactWithMetadata`.
+ *
+ * @typeParam Result - The type that the function returns.
+ */
+export interface TransactResult<Result> {
+  /** What the function returned in its last run. */
+  readonly result: Result;
+  /**
+   * The revision of the commit, which is the `modRevision` of every key that it put. If the function only
+   * read, this is the revision of its snapshot. It is 0 if the function neither read nor wrote.
+   */
+  readonly revision: number;
+}
+
 export type TransactionBody<In, Out, Result> = (tx: Transaction<In, Out>) => Result | Promise<Result>;
 
 export async function transact<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
   maxAttempts: number,
   requests: TransactContext<In, Out>,
-): Promise<Result> {
+): Promise<TransactResult<Result>> {
   const { turn, limits, commit, pause } = requests;
+  let rejected: readonly Compare[] = [];
   try {
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
       const isLast = attempt === maxAttempts;
       const run = await turn.run(attempt, () => runBody(body, requests));
       if (run !== null) {
         const { result, txn, keys } = run;
-        if (txn === null) return result;
+        if (txn === null) return { result, revision: run.revision };
         // A commit now would make the call that has the turn conflict. A call that has read nothing needs no
         // second run.
         const yields = !isLast && keys.reads.size + keys.ranges.length > 0 && turn.mustWait(keys);
-        if (!yields && (await commit(txn))) {
-          turn.reportCommit();
-          return result;
+        if (!yields) {
+          const revision = await commit(txn);
+          if (revision !== null) {
+            turn.reportCommit();
+            return { result, revision };
+          }
+          rejected = txn.when;
         }
         if (isLast) break;
         const waits = turn.mustWait(keys);
@@ -120,12 +138,23 @@ export async function transact<In, Out, Result>(
   } finally {
     turn.end();
   }
-  const message = `the transaction conflicted with other writes ${maxAttempts} times`;
-  throw new QuorateError('CONFLICT', message);
+  throw conflictError(maxAttempts, await requests.findConflict(rejected));
+}
+
+function conflictError(attempts: number, target: KeyRange | undefined): QuorateError {
+  const message = `the transaction conflicted with other writes ${attempts} times`;
+  if (target === undefined) return new QuorateError('CONFLICT', message);
+  const key = keyText(target.start);
+  const details = target.end === null ? { key } : { key, rangeEnd: keyText(target.end) };
+  const bounds = Object.values(details).map((bound) => JSON.stringify(bound));
+  const subject = `${target.end === null ? 'key' : 'range'} ${bounds.join(' to ')}`;
+  return new QuorateError('CONFLICT', `${message}; the ${subject} has changed`, { details });
 }
 
 interface FinishedRun<Result> {
   readonly result: Result;
+  /** The snapshot revision; 0 if the function has not read. */
+  readonly revision: number;
   /** What to commit; null if the function has only read. */
   readonly txn: BufferedTxn | null;
   readonly keys: ReadWriteSet;
@@ -146,18 +175,13 @@ async function runBody<In, Out, Result>(
         'the function of transact returned before a read had finished (missing await?)',
       );
     }
-    return { result, txn, keys: attempt.keys };
+    return { result, revision: attempt.revision, txn, keys: attempt.keys };
   } catch (error) {
     attempt.end();
     if (attempt.isCompacted) return null;
     throw error;
   }
 }
-
-type BufferedWrite =
-  | { readonly type: 'put'; readonly value: Uint8Array; readonly options: LeaseOptions & TtlOptions }
-  | { readonly type: 'delete' }
-  | { readonly type: 'increment'; readonly by: bigint; readonly ttlMs: number | undefined };
 
 /**
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one
@@ -245,7 +269,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     this.#attempt.checkOpen();
     checkReadHasNoOptions(arguments[1]);
     const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
-    const missing = [...new Set(texts.filter((text) => !this.#attempt.writes.has(text)))];
+    const writes = texts.map((text) => this.#attempt.writes.get(text));
+    const missing = [...new Set(texts.filter((_, index) => writes[index] === undefined))];
     const found = new Map<string, Entry<Out> | undefined>();
     if (missing.length > 0) {
       const records = await this.#attempt.read(missing.map((text) => keyBytes(text, undefined)));
@@ -254,9 +279,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
         this.#attempt.reads.set(text, records[index]?.modRevision ?? 0);
       });
     }
-    return texts.map((text) => {
-      const write = this.#attempt.writes.get(text);
-      return write === undefined || found.has(text) ? found.get(text) : this.#bufferedEntry(text, write);
+    return texts.map((text, index) => {
+      const write = writes[index];
+      return write === undefined ? found.get(text) : this.#bufferedEntry(text, write);
     });
   }
 
@@ -285,11 +310,20 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     const parts = this.#visibleParts(range).flatMap(
       (part) => this.#view.after(part, options.after, reverse) ?? [],
     );
-    const scans = parts.map((part) => ({ part, writes: this.#attempt.writesIn(part) }));
     let remaining = limit === 0 ? Infinity : limit;
     const terms = { reverse, remaining: () => remaining };
-    for (const { part, writes } of reverse ? scans.toReversed() : scans) {
-      for await (const item of this.#attempt.ranges.scan(part, writes, terms)) {
+    const { writes, ranges } = this.#attempt;
+    const undeleted = parts
+      .flatMap((part) => writes.undeletedParts(part))
+      .map((part) => ({ start: part.start, items: ranges.scan(part, writes.list(part), terms) }));
+    // A deleted range contains only the keys that the transaction has written since.
+    const rewritten = parts
+      .flatMap((part) => writes.list(part))
+      .filter(({ key }) => writes.isInDeletedRange(key))
+      .map((write) => ({ start: write.key, items: [write] }));
+    const sources = [...undeleted, ...rewritten].toSorted((a, b) => compareKeys(a.start, b.start));
+    for (const { items } of reverse ? sources.toReversed() : sources) {
+      for await (const item of items) {
         const entry =
           'write' in item ? this.#bufferedEntry(keyText(item.key), item.write) : this.#view.entry(item);
         if (entry === undefined) continue;
@@ -346,14 +380,27 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a key when the transaction commits.
+   * Deletes a key, or all keys in a range, when the transaction commits.
    *
-   * @param key - The key, relative to the namespace.
-   * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
+   * A range counts as one write, however many keys it has. Deleting it reads nothing, so it causes no
+   * conflict, and also deletes the keys that other clients add before the commit. It discards the
+   * transaction's earlier writes in the range, and later calls find the range empty until they write to it.
+   *
+   * @param target - A single key, or a range. A range excludes the keys of locks and queues by default.
+   * @throws `INVALID_ARGUMENT` if `target` is a key that this transaction has incremented.
+   * @example
+   * ```ts
+   * await db.transact((tx) => {
+   *   tx.delete('orders/17');
+   *   tx.delete({ prefix: 'orders/17/' });
+   * });
+   * ```
    */
-  delete(key: Key): void {
+  delete(target: Key | Range): void {
     checkArgumentCount(arguments, 1);
-    this.#bufferWrite(key, { type: 'delete' });
+    if (typeof target === 'string' || isBytes(target)) return this.#bufferWrite(target, { type: 'delete' });
+    this.#attempt.checkOpen();
+    for (const part of this.#visibleParts(target)) this.#attempt.writes.deleteRange(part);
   }
 
   /**
@@ -363,13 +410,14 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @param key - The key, relative to the namespace.
    * @param by - The amount to add: a safe integer or a 64-bit bigint. The default is 1.
    * @param options - The TTL of a new counter.
-   * @throws `INVALID_ARGUMENT` if this transaction has put or deleted the key.
+   * @throws `INVALID_ARGUMENT` if this transaction has passed the key to `put` or `delete`. After the
+   *   deletion of a range, its counters start from 0.
    */
   increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
     checkArgumentCount(arguments, 3);
     checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
     const { ttlMs } = toTtlField(options);
-    const earlier = this.#attempt.writes.get(this.#storedName(key));
+    const earlier = this.#attempt.writes.byKey.get(this.#storedName(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
     this.#bufferWrite(key, {
       type: 'increment',
@@ -385,7 +433,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     if (write.type !== 'increment' && this.#attempt.writes.get(text)?.type === 'increment') {
       throw setAndIncrementError(key);
     }
-    this.#attempt.writes.set(text, write);
+    this.#attempt.writes.byKey.set(text, write);
   }
 
   #bufferedEntry(key: string, write: BufferedWrite): Entry<Out> | undefined {
@@ -413,16 +461,16 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
 class Attempt {
   /** The `modRevision` of each key that was read. */
   readonly reads = new Map<string, number>();
-  readonly writes = new Map<string, BufferedWrite>();
+  readonly writes = new WriteBuffer();
   readonly pushes: PushOperation[] = [];
   readonly jobs = new Set<CompletionTarget>();
   readonly ranges: RangeReads;
   pendingReadCount = 0;
+  /** The snapshot revision; 0 until the first read has succeeded. */
+  revision = 0;
   readonly #readAt: ReadAtRevision;
   /** The first read, which determines the snapshot revision; null before it has started. */
   #firstRead: Promise<unknown> | null = null;
-  /** The snapshot revision; 0 until the first read has succeeded. */
-  #revision = 0;
   #isOver = false;
   #isCompacted = false;
 
@@ -440,19 +488,15 @@ class Attempt {
 
   /** Returns the number of keys in a range after the writes that are buffered now. */
   async count(range: KeyRange): Promise<number> {
-    const writes = this.writesIn(range);
+    const parts = this.writes.undeletedParts(range);
+    const written = this.writes.list(range).filter(({ write }) => write.type !== 'delete');
     // A buffered write replaces its key if that is stored, so the result also depends on whether it is.
-    const [stored, ...replaced] = await Promise.all([
-      this.ranges.count(range),
-      ...writes.map(({ key }) => this.ranges.count({ start: key, end: null })),
+    const replaced = parts.flatMap((part) => this.writes.list(part));
+    const counts = await Promise.all([
+      ...parts.map((part) => this.ranges.count(part)),
+      ...replaced.map(async ({ key }) => -(await this.ranges.count({ start: key, end: null }))),
     ]);
-    const written = writes.filter(({ write }) => write.type !== 'delete');
-    return stored - sumBy(replaced, (count) => count) + written.length;
-  }
-
-  writesIn(range: KeyRange): readonly { readonly key: Uint8Array; readonly write: BufferedWrite }[] {
-    const all = Array.from(this.writes, ([key, write]) => ({ key: keyBytes(key, undefined), write }));
-    return all.filter(({ key }) => isInRange(key, range));
+    return sumBy(counts, (count) => count) + written.length;
   }
 
   async #trackRead<Read extends { readonly revision: number }>(
@@ -472,7 +516,7 @@ class Attempt {
   ): Promise<Read> {
     if (this.#firstRead === null) {
       const first = read(undefined).then((result) => {
-        this.#revision = result.revision;
+        this.revision = result.revision;
         return result;
       });
       this.#firstRead = first;
@@ -487,7 +531,7 @@ class Attempt {
     }
     await this.#firstRead;
     try {
-      return await read(this.#revision);
+      return await read(this.revision);
     } catch (error) {
       if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
       throw error;
@@ -510,7 +554,7 @@ class Attempt {
     return {
       reads: new Set(this.reads.keys()),
       ranges: this.ranges.requested,
-      writes: new Set(this.writes.keys()),
+      writes: new Set(this.writes.byKey.keys()),
     };
   }
 
@@ -520,7 +564,8 @@ class Attempt {
    */
   end(): BufferedTxn | null {
     this.#isOver = true;
-    if (this.writes.size === 0 && this.pushes.length === 0 && this.jobs.size === 0) return null;
+    const steps = [...this.writes.toSteps(), ...this.pushes];
+    if (steps.length === 0 && this.jobs.size === 0) return null;
     const ofKeys = Array.from(
       this.reads,
       ([key, number]): Compare => ({
@@ -532,12 +577,9 @@ class Attempt {
     return {
       when: [
         ...ofKeys.filter(({ target }) => !this.ranges.covers(target.start)),
-        ...this.ranges.toComparisons(this.#revision, this.reads),
+        ...this.ranges.toComparisons(this.revision, this.reads),
       ],
-      do: [
-        ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),
-        ...this.pushes,
-      ],
+      do: steps,
       jobs: [...this.jobs],
     };
   }
@@ -556,18 +598,6 @@ function lifetimeAfter(
   if (earlier.type !== 'put') return given;
   const { ttlMs, keepTtl, ...leased } = earlier.options;
   return { ...given, ...(keepLease === true && leased), ...(keepsTtl === true && { ttlMs, keepTtl }) };
-}
-
-function toTxnStep(key: Uint8Array, write: BufferedWrite): BufferedTxn['do'][number] {
-  const plain = { conditions: [], returnPrevious: false };
-  switch (write.type) {
-    case 'put':
-      return { type: 'put', key, value: write.value, ...plain, ...toLifetimeFields(write.options) };
-    case 'delete':
-      return { type: 'delete', target: { start: key, end: null }, ...plain };
-    case 'increment':
-      return { type: 'increment', key, by: write.by, ...toTtlField(write) };
-  }
 }
 
 function setAndIncrementError(key: Key): QuorateError {

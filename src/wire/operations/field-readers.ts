@@ -1,10 +1,12 @@
 /** Decodes and validates the fields of an operation, by their types. field-writers.ts describes the bytes. */
+
 import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { type FieldTypes, OPS, type Operation, type OpName } from '../../ops/index.ts';
 import { isQueuePrefix, MAX_DELAY_MS, QUEUE_SUFFIX_BYTES } from '../../ops/queue-records.ts';
 import type { Bytes, Condition } from '../../ops/records.ts';
 import { JOB_OUTCOMES, MAX_NOTE_BYTES, type OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
+import { limitedPartOfBound } from '../keys/ranges.ts';
 import {
   checkKeyLength,
   checkValueSize,
@@ -79,7 +81,7 @@ class OperationFieldReader {
   /** Reads the start or end of a range, which may be empty. */
   bound(): Bytes {
     const key = this.input.reader.key();
-    this.failure ??= checkKeyLength(key, this.input.limits, true);
+    this.failure ??= checkKeyLength(limitedPartOfBound(key), this.input.limits, true);
     return key;
   }
 

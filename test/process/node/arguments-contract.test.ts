@@ -85,7 +85,11 @@ const API: Readonly<Record<string, Subject>> = {
       complete: [[job]],
     },
   },
-  watch: { target: db.watch('k'), methods: { started: NONE, status: NONE, close: NONE } },
+  watch: {
+    target: db.watch('k'),
+    internal: ['requestProgress'],
+    methods: { started: NONE, status: NONE, close: NONE },
+  },
   cache: {
     target: cache,
     internal: ['load'],
@@ -182,6 +186,7 @@ const API: Readonly<Record<string, Subject>> = {
       cache: [[RANGE, {}], `${CALL} confirmMs onError`],
       txn: [[{ do: [{ get: 'k' }] }, {}], CALL],
       transact: [[noop, {}], `${CALL} maxAttempts fence`],
+      transactWithMetadata: [[noop, {}], `${CALL} maxAttempts fence`],
       namespace: [['a/']],
       withCodec: [[sdk.json()]],
       keepRegistered: [['r', 'v', {}], 'ttlMs signal onError'],
@@ -327,6 +332,16 @@ describe.each(['ifRevision', 'ifVersion'])('%s 0 requires an absent key', (optio
     await db.put(key, 'present');
     expect(await write(key)).toBe('CONFLICT');
   });
+});
+
+test('transact can put a key of the maximum length into a range that it has deleted', async () => {
+  const range = { prefix: 'longest/' };
+  await db.put('longest/z', '');
+  await db.transact((open) => {
+    open.delete(range);
+    open.put(range.prefix.padEnd(32 * 1024, 'k'), '');
+  });
+  expect((await db.delete(range)).deleted).toBe(1);
 });
 
 describe('a fractional duration', () => {

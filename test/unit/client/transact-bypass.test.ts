@@ -44,6 +44,7 @@ const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
   count: (db) => db.count({ prefix: 'k' }),
   txn: (db) => db.txn({ do: [{ get: 'k' }] }),
   transact: (db) => db.transact((tx) => tx.put('k', '2')),
+  transactWithMetadata: (db) => db.transactWithMetadata((tx) => tx.put('k', '2')),
   'get in a namespace': (db) => db.namespace('a/').get('k'),
   'put with a codec': (db) => db.withCodec(json<number>()).put('k', 2),
   'get under withLock': (db) => db.withLock('l', () => db.get('k')),

@@ -34,7 +34,7 @@ function tupleOf(sample: unknown, bytes: Uint8Array): string {
 }
 
 /** Every detail, with its number as its value. */
-const PLACES: Required<Omit<ErrorDetails, 'operation' | 'reason'>> = {
+const PLACES: Required<Omit<ErrorDetails, 'operation' | 'reason' | 'key' | 'rangeEnd'>> = {
   leader: '0',
   retryAfterMs: 1,
   currentRevision: 2,
