@@ -136,6 +136,7 @@ test(
     const tally = new RunTotals();
     for (const { result } of await pass(...RANGES)) tally.add(result);
     expect(tally.situations.get('range transactions committed')).toBeGreaterThan(50 * RANGES.length);
+    expect(tally.situations.get('range deletes committed')).toBeGreaterThan(5 * RANGES.length);
     expect(tally.situations.get('range transactions compacted')).toBeGreaterThan(RANGES.length);
   },
 );

@@ -1,5 +1,6 @@
 const RANGE_READS = 'src/client/keyspace/range-reads.ts';
 const TRANSACT = 'src/client/keyspace/transact.ts';
+const WRITE_BUFFER = 'src/client/keyspace/write-buffer.ts';
 const SERIALIZABLE = 'a transaction commits only if its reads still hold';
 const SNAPSHOT = 'a transaction reads one current snapshot';
 const BOTH_COMPARISONS =
@@ -11,7 +12,7 @@ function violates(invariant) {
 }
 
 /**
- * Mutants in the range reads of `transact`: at least one for each invariant of src/sim/swarm/transact.
+ * Mutants in the range reads and deletes of `transact`: at least one for each invariant of src/sim/swarm/transact.
  * @type {readonly import('./mutant.mjs').Mutant[]}
  */
 export const TRANSACTIONS = [
@@ -88,11 +89,27 @@ export const TRANSACTIONS = [
     detector: violates(SNAPSHOT),
   },
   {
+    name: 'transact-range-delete-skips-gap',
+    effect: 'A put into a deleted range preserves the stored keys that sort before it.',
+    file: WRITE_BUFFER,
+    find: 'gap === null ? put : [deleteStep(gap), put]',
+    replace: 'put',
+    detector: violates('a commit has the effect of its writes in call order'),
+  },
+  {
+    name: 'transact-reads-deleted-range',
+    effect: 'A scan or count returns keys of a range that its transaction has deleted.',
+    file: WRITE_BUFFER,
+    find: 'return subtractRanges(range, this.#deleted);',
+    replace: 'return [range];',
+    detector: violates(SERIALIZABLE),
+  },
+  {
     name: 'transact-conflict-reported-as-commit',
     effect: '`transact` reports success although a conflict has discarded its writes.',
     file: TRANSACT,
     find: 'if (isLast) break;',
-    replace: 'if (isLast) return result;',
+    replace: 'if (isLast) return { result, revision: 0 };',
     detector: violates('an acknowledged transaction is in the log'),
   },
 ];

@@ -15,6 +15,7 @@ import { advanceTime, bytesToText, EMPTY_STATE, type RecordMap } from '../../mod
 const SERIALIZABLE = 'a transaction commits only if its reads still hold';
 // Guarantees: READ-5
 const SNAPSHOT = 'a transaction reads one current snapshot';
+const EFFECT = 'a commit has the effect of its writes in call order';
 const DURABLE = 'an acknowledged transaction is in the log';
 
 /**
@@ -29,10 +30,18 @@ interface Write {
   readonly value?: string;
 }
 
-/** A read of the keys in [start, end). `seen` is their count, or each entry as `key=value`. */
-interface Read extends PageOptions {
+/** The keys in [start, end). */
+interface TextRange {
   readonly start: string;
   readonly end?: string | undefined;
+}
+
+interface RangeDelete {
+  readonly deleted: TextRange;
+}
+
+/** A read of a range. `seen` is the number of keys, or each entry as `key=value`. */
+interface Read extends PageOptions, TextRange {
   readonly after?: string | undefined;
   readonly seen: number | readonly string[];
 }
@@ -42,9 +51,11 @@ export interface Attempt {
   readonly id: string;
   /** The position in the list of states of the newest one when the run began. */
   readonly firstState: number;
-  readonly steps: (Read | Write)[];
-  isCommitted?: true;
-  isAcknowledged?: true;
+  readonly steps: (Read | Write | RangeDelete)[];
+  /** The revision of the commit in the log. */
+  committedRevision?: number;
+  /** The revision that the SDK returned, if the run wrote. */
+  acknowledgedRevision?: number;
 }
 
 export class TransactInvariants {
@@ -85,9 +96,14 @@ export class TransactInvariants {
       if (receipt === undefined || receipt.modRevision <= before.revision) continue;
       const attempt = this.attempts[Number(bytesToText(receipt.value))];
       if (attempt === undefined) continue;
-      attempt.isCommitted = true;
-      const mismatch = firstMismatch(attempt, before.records);
+      attempt.committedRevision = receipt.modRevision;
+      const values = valuesOf(before.records);
+      const mismatch = firstMismatch(attempt, values);
       if (mismatch !== null) this.#fail(SERIALIZABLE, attempt, `at index ${index}, ${mismatch}`);
+      values.set(RECEIPT_KEY, attempt.id);
+      const stored = valuesOf(this.model.records);
+      const wrong = [...values.keys(), ...stored.keys()].find((key) => values.get(key) !== stored.get(key));
+      if (wrong !== undefined) this.#fail(EFFECT, attempt, `at index ${index}, the key ${wrong} differs`);
     }
   }
 
@@ -95,10 +111,13 @@ export class TransactInvariants {
   checkEnd(): void {
     for (const attempt of this.attempts) {
       const states = this.#states.slice(attempt.firstState);
-      if (!states.some((records) => firstMismatch(attempt, records) === null)) {
+      if (!states.some((records) => firstMismatch(attempt, valuesOf(records)) === null)) {
         this.#fail(SNAPSHOT, attempt, 'no state since the start gives these results');
       }
-      if (attempt.isAcknowledged && !attempt.isCommitted) this.#fail(DURABLE, attempt, 'it has no commit');
+      const { acknowledgedRevision, committedRevision } = attempt;
+      if (acknowledgedRevision !== undefined && acknowledgedRevision !== committedRevision) {
+        this.#fail(DURABLE, attempt, 'it has no commit at that revision');
+      }
     }
   }
 
@@ -107,22 +126,31 @@ export class TransactInvariants {
   }
 }
 
+function valuesOf(records: RecordMap): Map<string, string> {
+  return new Map(records.values().map(({ key, value }) => [bytesToText(key), bytesToText(value)]));
+}
+
+function sortedKeysIn(values: ReadonlyMap<string, string>, { start, end }: TextRange): string[] {
+  return [...values.keys()].filter((key) => key >= start && (end === undefined || key < end)).toSorted();
+}
+
 /**
- * Repeats the steps of a run on these records. Describes the first read whose result differs; null if there
- * is none.
+ * Repeats the steps of a run on `values`, which its writes change. Describes the first read whose result
+ * differs; null if there is none.
  */
-function firstMismatch({ steps }: Attempt, records: RecordMap): string | null {
-  const values = new Map(records.values().map(({ key, value }) => [bytesToText(key), bytesToText(value)]));
+function firstMismatch({ steps }: Attempt, values: Map<string, string>): string | null {
   for (const [position, step] of steps.entries()) {
+    if ('deleted' in step) {
+      for (const key of sortedKeysIn(values, step.deleted)) values.delete(key);
+      continue;
+    }
     if ('key' in step) {
       if (step.value === undefined) values.delete(step.key);
       else values.set(step.key, step.value);
       continue;
     }
-    const { start, end, after, limit, reverse, seen } = step;
-    const keys = [...values.keys()]
-      .filter((key) => key >= start && (end === undefined || key < end))
-      .toSorted();
+    const { after, limit, reverse, seen } = step;
+    const keys = sortedKeysIn(values, step);
     const page = (reverse === true ? keys.toReversed() : keys)
       .filter((key) => after === undefined || (reverse === true ? key < after : key > after))
       .slice(0, limit);

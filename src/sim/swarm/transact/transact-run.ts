@@ -35,8 +35,11 @@ export class TransactRun extends OperatorScenario {
 
   protected override counts() {
     const { attempts, lastIndex } = this.#invariants;
+    const committed = attempts.filter(({ committedRevision }) => committedRevision !== undefined);
     const situations = {
-      'range transactions committed': attempts.filter(({ isCommitted }) => isCommitted).length,
+      'range transactions committed': committed.length,
+      'range deletes committed': committed.flatMap(({ steps }) => steps).filter((step) => 'deleted' in step)
+        .length,
       'range transactions compacted': this.#compactedCount,
     };
     return { operations: attempts.length, committed: lastIndex, situations };
@@ -103,8 +106,10 @@ export class TransactRun extends OperatorScenario {
 
   async #transact(db: Db): Promise<void> {
     try {
-      const attempt = await db.transact((tx) => this.#runAttempt(tx), { maxAttempts: 4 });
-      if (attempt.steps.some((step) => 'key' in step)) attempt.isAcknowledged = true;
+      const { result: attempt, revision } = await db.transactWithMetadata((tx) => this.#runAttempt(tx), {
+        maxAttempts: 4,
+      });
+      if (attempt.steps.some((step) => !('seen' in step))) attempt.acknowledgedRevision = revision;
     } catch (error) {
       const isConflict = QuorateError.is(error) && error.code === 'CONFLICT';
       if (!isConflict && !isTransient(error)) throw error;
@@ -134,7 +139,13 @@ export class TransactRun extends OperatorScenario {
     const draws = this.#steps;
     const key = draws.pick(KEYS);
     tx.put(RECEIPT_KEY, id);
-    if (draws.chance(25)) {
+    if (draws.chance(12)) {
+      const deleted = { start: draws.pick(KEYS), end: draws.pick([...KEYS, undefined]) };
+      tx.delete(deleted);
+      steps.push({ deleted });
+      if (draws.chance(30)) return;
+    }
+    if (draws.chance(20)) {
       tx.delete(key);
       steps.push({ key });
       return;
