@@ -27,6 +27,8 @@ const LOADS = {
   'legal-read': (db) => db.txn({ when: when.slice(0, 7), do: [] }),
   'legal-write': (db) => db.txn({ when: when.slice(0, 7), do: [{ put: 'own', value: '' }] }),
   count: (db) => db.transact(async (tx) => tx.put(`keys/c/${await tx.count({ prefix: 'keys/' })}`, '')),
+  'large-value': (db) => compareValues(db, 128, { key: 'large/0' }),
+  'large-values': (db) => compareValues(db, 64, { prefix: 'large/' }),
 };
 
 const { values: flags, positionals } = parseArgs({
@@ -42,6 +44,9 @@ const cluster = await startQuorate({ checkout: flags.checkout, hasRules: true })
 try {
   await fill('keys/a/', 34_000);
   await fill('keys/b/', 166_000);
+  const root = await connectAs('root');
+  await root.put('large/0', new Uint8Array(1_000_000));
+  await root.close();
   for (const clients of flags.clients.split(',').map(Number)) {
     for (const [name, load] of Object.entries(LOADS)) {
       if (positionals.length > 0 && !positionals.includes(name)) continue;
@@ -54,6 +59,12 @@ try {
   }
 } finally {
   await cluster.stop();
+}
+
+/** @param {import('quorate').Db} db @param {number} length @param {{ key: string } | { prefix: string }} target */
+function compareValues(db, length, target) {
+  const comparison = /** @type {const} */ ({ ...target, operator: '!=', value: '' });
+  return db.txn({ when: Array.from({ length }, () => comparison), do: [{ put: 'own', value: '' }] });
 }
 
 /** @param {string} user */

@@ -5,6 +5,7 @@ import { isWrite, type Operation, type TxnStep } from '../../ops/index.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import { type KeyRange, keyWeight } from '../../ops/records.ts';
 import { touchedKeysOf, touchedRangeOf } from '../../ops/touched-keys.ts';
+import type { Compare } from '../contract/operation-and-query-types.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import { TXN_PAGE_LIMITS } from './txn.ts';
@@ -22,6 +23,12 @@ const PAYLOAD_BYTES_PER_KEY = 8_192;
 const MIN_PAYLOAD_KEYS = 32;
 /** Moving a job deletes one key and creates another. */
 const KEYS_PER_JOB = 2;
+/**
+ * The least that the comparison of a range, or of one value, counts. Writes that are not applied yet may fill
+ * the range or enlarge the value, so the leader must not append any number of such comparisons at once.
+ */
+const MIN_RANGE_KEYS = 32;
+const MIN_VALUE_KEYS = 8;
 
 export function estimateKeyCount(state: KvState, operation: Operation, max: number): number {
   const { meter } = state;
@@ -34,11 +41,15 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
     const row = records.find(keyToLatin1(target.start));
     return row === undefined ? 0 : Math.floor(records.valueBytes(row) / READ_BYTES_PER_KEY);
   };
+  const ofCompare = ({ target, operand: { type } }: Compare): number => {
+    if (type === 'count') return 0;
+    // The number of keys in a range does not show how large their values are.
+    if (target.end !== null) return type === 'value' ? max : Math.max(MIN_RANGE_KEYS, ofTarget(target));
+    return Math.max(type === 'value' ? MIN_VALUE_KEYS : 0, ofTarget(target));
+  };
   const ofStep = (step: Operation | TxnStep): number => {
     if (step.type === 'txn') {
-      const compared = sumBy(step.when, ({ target, operand }) =>
-        operand.type === 'count' ? 0 : ofTarget(target),
-      );
+      const compared = sumBy(step.when, ofCompare);
       return compared + Math.max(sumBy(step.do, ofStep), sumBy(step.otherwise, ofStep));
     }
     if (step.type === 'delete' && step.target.end !== null) return ofTarget(step.target);

@@ -52,7 +52,8 @@ export function proposalCostBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 
 }
 
 function isLongWrite({ mayTakeLong, keys }: Proposal): boolean {
-  return mayTakeLong && keys > MAX_SHORT_WRITE_KEYS;
+  // A write without ranges reaches the highest estimate by reading megabytes of values.
+  return mayTakeLong ? keys > MAX_SHORT_WRITE_KEYS : keys >= MAX_COUNTED_KEYS;
 }
 
 /** Estimates the work that the request would cause now, in keys (`StateMachine.estimateKeyCount`). */

@@ -267,27 +267,66 @@ test('a node that lags far behind applies more per turn, so that it can catch up
   expect(fixture.responses().length).toBeLessThan(entries / 2);
 });
 
-test("after a long write, only its principal's next long write waits, for as long as it took", () => {
-  const tookMs = 200;
-  const fixture = filled(['a'], 2 * KEYS);
-  const long = { ...txn(under('z')), when: [compare] };
-  const runAt = (now: number): readonly number[] => {
-    for (let turn = 0; turn < 4 * TURNS; turn += 1) {
-      fixture.acknowledge(fixture.lastSent, now);
-      fixture.settle(now);
-    }
-    return fixture.responses().map((response) => ('id' in response ? response.id : 0));
+const compareValue = {
+  target: one('large'),
+  operator: '!=',
+  operand: { type: 'value', value: new Uint8Array(0) },
+} as const;
+
+test.each([
+  { what: 'an empty range', comparison: compare },
+  { what: 'a missing value', comparison: compareValue },
+])('comparisons of $what, which may still grow, are not all appended at once', ({ comparison }) => {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
+  const operation = {
+    ...txn({ ...under(''), target: one('absent') }),
+    when: Array.from({ length: 128 }, () => comparison),
   };
-  fixture.receiveFromClient(write(1_001, long), 620);
+  for (let id = 1; id <= 8; id += 1) fixture.receiveFromClient(write(id, operation), 620);
   fixture.settle(620);
-  fixture.acknowledge(fixture.lastSent, 620);
-  fixture.receiveFromClient(write(1_002, long), 620);
-  const endedAt = 620 + tookMs;
-  expect(runAt(endedAt)).toEqual([1_001]);
-  fixture.receiveFromClient(write(1_003, { type: 'leaseRenew', ids: [7n] }), endedAt);
-  expect(runAt(endedAt)).toEqual([1_001, 1_003]);
-  fixture.receiveFromClient(write(2_001, put('other', '')), endedAt, 2);
-  expect(runAt(endedAt + tookMs - 1)).toEqual([1_001, 1_003, 2_001]);
-  expect(fixture.settle(endedAt + tookMs - 1)).toBe(endedAt + tookMs);
-  expect(runAt(endedAt + tookMs).at(-1)).toBe(1_002);
+  fixture.acknowledge(fixture.lastSent, 621);
+  for (let turn = 0; turn < 4 * TURNS; turn += 1) fixture.settle(621);
+  expect(fixture.responses().length).toBeGreaterThan(0);
+  expect(fixture.responses().length).toBeLessThanOrEqual(4);
 });
+
+test.each([
+  { what: 'many keys', when: [compare] },
+  { what: 'a large value', when: Array.from({ length: 8 }, () => compareValue) },
+  {
+    what: 'a range with a large value',
+    when: Array.from({ length: 2 }, () => ({ ...compareValue, target: between('l', 'm') })),
+  },
+])(
+  "after comparing $what, only the principal's next long write waits, for as long as it took",
+  ({ when }) => {
+    const tookMs = 200;
+    const fixture = filled(['a'], 2 * KEYS);
+    fixture.receiveFromClient(write(1_000, put('large', 'x'.repeat(1 << 19))), 612);
+    fixture.settle(612);
+    fixture.acknowledge(fixture.lastSent, 613);
+    fixture.settle(613);
+    fixture.toClient.length = 0;
+    const long = { ...txn({ ...under(''), target: one('absent') }), when };
+    const runAt = (now: number): readonly number[] => {
+      for (let turn = 0; turn < 4 * TURNS; turn += 1) {
+        fixture.acknowledge(fixture.lastSent, now);
+        fixture.settle(now);
+      }
+      return fixture.responses().map((response) => ('id' in response ? response.id : 0));
+    };
+    fixture.receiveFromClient(write(1_001, long), 620);
+    fixture.settle(620);
+    fixture.acknowledge(fixture.lastSent, 620);
+    fixture.receiveFromClient(write(1_002, long), 620);
+    const endedAt = 620 + tookMs;
+    expect(runAt(endedAt)).toEqual([1_001]);
+    fixture.receiveFromClient(write(1_003, { type: 'leaseRenew', ids: [7n] }), endedAt);
+    expect(runAt(endedAt)).toEqual([1_001, 1_003]);
+    fixture.receiveFromClient(write(2_001, put('other', '')), endedAt, 2);
+    expect(runAt(endedAt + tookMs - 1)).toEqual([1_001, 1_003, 2_001]);
+    expect(fixture.settle(endedAt + tookMs - 1)).toBe(endedAt + tookMs);
+    expect(runAt(endedAt + tookMs).at(-1)).toBe(1_002);
+  },
+);
