@@ -8,6 +8,7 @@ import {
   stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
+import { HAS_DEADLINES } from './arguments/has-deadlines.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import { Db } from './db.ts';
 import { EngineDriver } from './requests/driver.ts';
@@ -29,7 +30,7 @@ export async function connectWithPlatform(
   const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };
   const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
-  return new Db(driver, options.timeoutMs, platform.label());
+  return new Db(driver, timeoutMs, platform.label(), HAS_DEADLINES in options);
 }
 
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */

@@ -37,8 +37,8 @@ const NO_OPTIONS = {};
  * {@link CallOptions} lists the codes that any request can fail with.
  *
  * **Bursts.** The client sends about 1,000 requests at a time, and queues the others in call order. Lease
- * renewals bypass the queue. When the queue holds 256 MiB (keys, values, and 1 KiB per call), further calls
- * reject with `OVERLOADED`.
+ * renewals and job outcomes bypass the queue. When the queue holds 256 MiB (keys, values, and 1 KiB per
+ * call), further calls reject with `OVERLOADED`.
  *
  * **Long-running calls.** `work`, `lead`, `keepRegistered`, `watch`, `observe` and `cache` continue through
  * outages, restarts and membership changes, so they need no retry loop. They fail only with errors that a
@@ -65,11 +65,11 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /** Applications call `connect` instead. @internal */
-  constructor(driver: EngineDriver, timeoutMs: number | undefined, label: string) {
-    const calls = new RequestSender(driver, timeoutMs);
+  constructor(driver: EngineDriver, timeoutMs: number, label: string, hasDeadlines = false) {
+    const calls = new RequestSender(driver, timeoutMs, hasDeadlines);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
     // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
-    const store = new Keyspace(new RequestSender(driver, timeoutMs), view);
+    const store = new Keyspace(new RequestSender(driver, timeoutMs, hasDeadlines), view);
     super(
       { store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), label },
       view,

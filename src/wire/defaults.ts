@@ -52,10 +52,7 @@ export function maxPeerFrameBytes(maxRequestBytes: number): number {
  */
 export const MAX_SERVER_FRAME_BYTES: number = 64 * MIB;
 
-/**
- * Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides
- * it.
- */
+/** The default of the client's `timeoutMs` and of other request timeouts, in milliseconds. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 /**
  * How long a command waits for one node's status. A running node responds immediately, and a hung one must

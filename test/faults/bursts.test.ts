@@ -22,7 +22,7 @@ test.for(Object.entries(KINDS))(
   { timeout: 180_000 },
   async ([, call]) => {
     await using cluster = await startTestCluster({ nodes: 1 });
-    await using db = await connect(cluster.url);
+    await using db = await connect(cluster.url, { timeoutMs: 5_000 });
     await using lock = await db.lock('held');
     await db.queue('jobs').push('fan out');
     const job = await db.queue('jobs').take();

@@ -14,7 +14,6 @@ import * as download from '../../src/cli/snapshot/download.ts';
 import * as watchCluster from '../../src/cli/snapshot/watch-cluster.ts';
 import * as lock from '../../src/client/coordination/lock-handle.ts';
 import * as registration from '../../src/client/coordination/registration.ts';
-import * as queueProgress from '../../src/client/engine/queues/queue-progress.ts';
 import * as sdk from '../../src/client/engine/rules/timeouts-and-limits.ts';
 import * as serviceListeners from '../../src/client/requests/service-listeners.ts';
 import * as watchOptions from '../../src/client/watch/watch-options.ts';
@@ -62,9 +61,6 @@ test('an idle watch resumes within the default history retention', () => {
 
 test('what must outlast a call exceeds the default timeout', () => {
   expect(serviceListeners.WARN_AFTER_MS).toBeGreaterThan(defaults.DEFAULT_TIMEOUT_MS);
-  expect(queueProgress.RESOLUTION_MS * queueProgress.MAX_RECORDS).toBeGreaterThan(
-    defaults.DEFAULT_TIMEOUT_MS,
-  );
   expect(init.TIMEOUT_MS).toBeGreaterThan(defaults.DEFAULT_TIMEOUT_MS);
 });
 

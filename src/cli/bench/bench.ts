@@ -7,9 +7,9 @@ import { createHistogram } from 'node:perf_hooks';
 
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { connect } from '../../client/index.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
+import { connectWithDeadlines } from '../command/client-flags.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
@@ -53,11 +53,7 @@ export async function runBench(
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);
   // Closing the client revokes its lease, which deletes the keys and rejects a put that is still in flight.
-  await using db = await connect(connection.endpoints, {
-    ...credentialsOf(connection),
-    timeoutMs,
-    lazy: true,
-  });
+  await using db = await connectWithDeadlines(connection, timeoutMs);
   try {
     const lease = await db.lease({ ttlMs: LEASE_TTL_MS });
     const send = {

@@ -5,6 +5,8 @@ import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 
+import { HAS_DEADLINES } from '../../client/arguments/has-deadlines.ts';
+import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
@@ -103,6 +105,14 @@ export function createOutput(io: Io, format?: OutputFormat): Output {
   });
 }
 
+/** Returns a client for which `timeoutMs` is the deadline of each call. */
+export async function connectWithDeadlines(connection: ConnectionSettings, timeoutMs: number): Promise<Db> {
+  const { connect } = await import('../../client/index.ts');
+  // `lazy` delays connecting until the first request, so that one timeout covers both.
+  const options = { ...credentialsOf(connection), timeoutMs, lazy: true, [HAS_DEADLINES]: true };
+  return await connect(connection.endpoints, options);
+}
+
 export async function withClient(
   command: Command,
   io: Io,
@@ -113,9 +123,7 @@ export async function withClient(
   use: (session: CommandContext) => Promise<void>,
 ): Promise<void> {
   const { connection, timeoutMs, out } = readClientFlags(command, io);
-  const { connect } = await import('../../client/index.ts');
-  // `lazy` delays connecting until the first request, so that one timeout covers both.
-  const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
+  const db = await connectWithDeadlines(connection, timeoutMs);
   // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
   db.onServiceChange(() => {});
   const stdin = async (): Promise<Uint8Array> => {

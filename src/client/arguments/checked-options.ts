@@ -181,19 +181,19 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   }
 }
 
-/** `connectionTimeoutMs` is the timeout that the application has given to `connect`, if any. */
+/** Checks the timeout and signal of a call. `inherited` supplies the timeout if the call has none. */
 export function toTimeoutAndSignal(
   options: CallOptions,
-  connectionTimeoutMs: number | undefined,
+  inherited: TimeoutAndSignal = { timeoutMs: DEFAULT_TIMEOUT_MS, signal: undefined },
 ): TimeoutAndSignal {
   checkIsObject(options, null);
-  const { timeoutMs = connectionTimeoutMs, signal } = options;
+  const { timeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal)) {
     throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
   }
-  if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
+  if (timeoutMs === undefined) return signal === undefined ? inherited : { ...inherited, signal };
   const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
-  return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
+  return RESTARTS_ON_PROGRESS in options ? { ...limits, [RESTARTS_ON_PROGRESS]: true } : limits;
 }
 
 /** Recognizes the objects that have no fields of their own, and so would pass as empty options. */
@@ -260,7 +260,7 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
     throw invalidArgumentError(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   return {
-    ...toTimeoutAndSignal(options, DEFAULT_TIMEOUT_MS),
+    ...toTimeoutAndSignal(options),
     tls: checkTls(options.tls),
     accessToken: checkAccessToken(options.accessToken),
     login: checkLogin(withUrlLogin(options, urlLogin)),
@@ -478,14 +478,13 @@ export function checkFunction(name: string, value: unknown): void {
 }
 
 /**
- * Marks a timeout that the application has not given, and which therefore leaves out the time in a moving
- * queue. It is a symbol so that one SDK method can pass it to another among the options, whose names are
- * checked.
+ * Marks the client's timeout, as opposed to a deadline (engine/queues/queue-progress.ts). It is a symbol so
+ * that one SDK method can pass it to another among the options, whose names are checked.
  */
-export const IS_DEFAULT_TIMEOUT: unique symbol = Symbol('isDefaultTimeout');
+export const RESTARTS_ON_PROGRESS: unique symbol = Symbol('restartsOnProgress');
 
 export interface TimeoutAndSignal {
-  readonly [IS_DEFAULT_TIMEOUT]?: true;
+  readonly [RESTARTS_ON_PROGRESS]?: true;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }

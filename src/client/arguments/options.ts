@@ -15,11 +15,11 @@ import type { Key } from './keys.ts';
  */
 export interface CallOptions {
   /**
-   * The timeout of the call in milliseconds, including connecting and all retries; greater than 0 and at most
+   * The deadline of the call in milliseconds, including connecting and all retries; above 0 and at most
    * 2^31 - 1. A call that would spend more than about half of this time in the client's queue may reject
    * immediately with `OVERLOADED`.
    *
-   * @defaultValue the `timeoutMs` of `connect`, or 5000
+   * @defaultValue no deadline; the `timeoutMs` of `connect` limits the wait without progress
    */
   readonly timeoutMs?: number | undefined;
 
@@ -263,7 +263,8 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceOptions 
 
 /**
  * Options of `transact`. `timeoutMs` covers all attempts together. If it is not set, the client's timeout
- * restarts whenever a conflicting call ahead of this one commits. `fence` applies to every write.
+ * applies to each request, and to each wait for a conflicting call of this client. `fence` applies to every
+ * write.
  */
 export interface TransactOptions extends CallOptions, FenceOptions {
   /**
@@ -379,11 +380,12 @@ export interface ConnectOptions {
   readonly password?: string | undefined;
 
   /**
-   * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to
-   * calls that wait for other clients, such as `lock`.
+   * How long a call waits without progress, in milliseconds. Progress is a final response to one of the
+   * call's requests or to a request that was queued earlier, so a burst of calls can take longer. It is also
+   * the deadline of `connect` itself. It does not apply to calls that have their own `timeoutMs`, or that
+   * wait for other clients, such as `lock`.
    *
-   * @defaultValue `5000`. While the client has queued requests, this default excludes the time in which the
-   * cluster is serving the call or earlier calls.
+   * @defaultValue `5000`
    */
   readonly timeoutMs?: number | undefined;
 

@@ -97,7 +97,11 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
  *
  * The first call to `done`, `fail` or `giveBack`, or the commit of `tx.complete`, determines the outcome of
  * the attempt. The `timeoutMs` and `signal` options of these methods limit only the wait for the cluster's
- * confirmation.
+ * confirmation: the worker keeps resending the outcome while it holds the job. For these methods, the
+ * client's `timeoutMs` is a deadline too.
+ *
+ * The outcome is sent ahead of the client's queued requests. Await the job's writes before you finish it, or
+ * use `tx.complete`.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -231,16 +235,13 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     const limits = this.#calls.limits(options);
     if ((claim.outcome ?? end.outcome) !== end.outcome) throw this.#finishedError();
     claim.end(end);
-    const leftMs = this.#calls.driver.countDown(limits);
-    while (!claim.isSettled) {
-      const code = limits.signal?.aborted === true ? 'ABORTED' : leftMs() > 0 ? null : 'TIMEOUT';
-      if (code !== null) {
-        throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
-          outcome: 'unknown',
-          cause: limits.signal?.reason,
-        });
-      }
-      await this.#calls.waitAtMost(claim.settled, { ...limits, timeoutMs: Math.max(1, leftMs()) });
+    await this.#calls.waitAtMost(claim.settled, limits);
+    if (!claim.isSettled) {
+      const code = limits.signal?.aborted === true ? 'ABORTED' : 'TIMEOUT';
+      throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
+        outcome: 'unknown',
+        cause: limits.signal?.reason,
+      });
     }
     const error = await claim.settled;
     if (error !== null) throw error;

@@ -26,7 +26,7 @@ import { WaitDeadline } from './wait-deadline.ts';
 
 /**
  * A function that processes a job, and may be asynchronous. Returning completes the job, and throwing fails
- * the attempt.
+ * the attempt. It must await its writes or use `tx.complete`, because the outcome overtakes queued requests.
  */
 export type JobHandler<Out = Uint8Array> = (job: Job<Out>) => unknown;
 
@@ -81,7 +81,7 @@ const BLOCKED_MS = 100;
  * `docker stop`.
  */
 const AFTER_STOP_MS = 5_000;
-const AFTER_LAST_HANDLER_MS = 2_000;
+const AFTER_LAST_ACTIVITY_MS = 2_000;
 
 export class QueueWorker<Out> {
   /** The error of the last request, if it has failed. */
@@ -125,12 +125,12 @@ export class QueueWorker<Out> {
     this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
     this.#ttlMs = checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
+    const limits = untraced(calls.limits({ signal }));
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
       send: (operation) =>
         this.#repeat(signal, async () => {
-          const limits = untraced(calls.limits({ signal }));
           const response = await calls.driver.call({ kind: 'repeat', operation }, limits);
           throwIfRejected(response);
           return response;
@@ -143,9 +143,10 @@ export class QueueWorker<Out> {
   }
 
   stop(): void {
-    this.#stoppedAt = Math.min(this.#stoppedAt, this.#calls.driver.now());
+    if (this.isStopping) return;
+    this.#stoppedAt = this.#calls.driver.now();
     this.#stop.abort();
-    this.#onStopOrHandlerEnd();
+    this.#onActivity();
   }
 
   /** With `prefersRegular`, regular jobs have priority until the worker has run a suspect. */
@@ -224,6 +225,7 @@ export class QueueWorker<Out> {
     // worker.
     let drainUntil = Infinity;
     let aloneUntil = 0;
+    let hasBacklog: (() => boolean) | undefined;
     for (;;) {
       await this.#startHandlers(claims, unstarted);
       const now = driver.now();
@@ -237,7 +239,12 @@ export class QueueWorker<Out> {
       }
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
-      const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
+      let askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
+      // The worker's requests overtake the client's queue, but new jobs would only add to it. So the worker
+      // claims none until the requests that were queued first have been sent.
+      if (askAt <= now || (room > 0 && claims.ends.length > 0)) hasBacklog ??= driver.trackBacklog();
+      if (hasBacklog?.() === true) askAt = Math.max(askAt, now + SLICE_MS);
+      else hasBacklog = undefined;
       // A stopping worker releases its `idle/` or `alone/` key with a request for no jobs, so that others
       // take over.
       const mayBeRegistered = claims.last.isIdle || (claims.last.wanted > 0 && this.#concurrency > 1);
@@ -245,7 +252,8 @@ export class QueueWorker<Out> {
       if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && mayBeRegistered)) {
         const prefersRegular = now <= this.#regularUntil;
         const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular };
-        const taken = await claims.exchange(now < aloneUntil ? 0 : room, isolation);
+        const taken = await claims.exchange(now < aloneUntil || hasBacklog ? 0 : room, isolation);
+        this.#onActivity();
         unstarted.push(...taken);
         drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
         if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;
@@ -335,7 +343,7 @@ export class QueueWorker<Out> {
       claim.end({ outcome: 'failed', error });
     }
     this.#handling.delete(claim);
-    this.#onStopOrHandlerEnd();
+    this.#onActivity();
     const loss = (await claim.settled) ?? (claim.outcome === 'failed' ? claim.seenLoss : undefined);
     for (const error of loss === undefined ? errors : errors.add(loss)) {
       if (this.#options.onError !== undefined) this.#report(error, job);
@@ -355,24 +363,16 @@ export class QueueWorker<Out> {
     throw error;
   }
 
-  #onStopOrHandlerEnd(): void {
+  /** Called at the stop, and after each handler and response. Sets the time at which a stop gives up. */
+  #onActivity(): void {
     this.#wake();
-    if (!this.isStopping || this.#handling.size > 0 || this.#cancelGiveUp !== undefined) return;
+    this.#cancelGiveUp?.();
+    if (!this.isStopping || this.#handling.size > 0) return;
     const { driver } = this.#calls;
-    const timeoutMs = Math.max(AFTER_LAST_HANDLER_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
-    // Like a default timeout, this does not run while the last write waits behind a burst that the cluster
-    // serves.
-    const leftMs = driver.countDown({ ...this.#calls.limits({}), timeoutMs });
-    const check = (): void => {
-      if (leftMs() > 0) {
-        this.#cancelGiveUp = driver.schedule(leftMs(), check);
-      } else {
-        this.#giveUp.abort(
-          new QuorateError('TIMEOUT', 'the worker stopped while the cluster was unavailable'),
-        );
-      }
-    };
-    check();
+    const timeoutMs = Math.max(AFTER_LAST_ACTIVITY_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
+    this.#cancelGiveUp = driver.schedule(timeoutMs, () =>
+      this.#giveUp.abort(new QuorateError('TIMEOUT', 'the worker stopped before the cluster responded')),
+    );
   }
 
   /** Does not wait for `onError`, so that a slow one holds up no job. */

@@ -123,7 +123,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    *
    * To shut down, abort `signal`, await this call, and then close the client. Closing the client first fails
    * the running attempts. If the cluster is unavailable, the worker gives up 5 seconds after the abort or 2
-   * seconds after its last handler, whichever is later. Jobs whose results it could not record may run again.
+   * seconds after its last handler or response, whichever is later. Jobs whose results it could not record
+   * may run again.
    *
    * @param handler - Processes one job.
    * @param options - The concurrency, the job timeout, and the signal that stops the worker.

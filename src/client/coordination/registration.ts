@@ -90,7 +90,8 @@ async function* registerUntilStopped(
       if (isStopped()) return;
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
-      timeoutMs = error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.timeoutMs) : undefined;
+      timeoutMs =
+        error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.limits({}).timeoutMs) : undefined;
       failureCount += 1;
       yield named;
     }

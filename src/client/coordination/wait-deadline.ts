@@ -2,7 +2,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toKeyRange } from '../arguments/ranges.ts';
@@ -59,9 +59,10 @@ export class WaitDeadline {
   readonly #waitQueue: string;
   readonly #limits: TimeoutAndSignal;
   readonly #leftMs: () => number;
-  readonly #signal: AbortSignal | undefined;
   /** Number of transient failures since the last response. The backoff grows with it. */
   #failures = 0;
+  /** Whether each request gets the client's whole timeout. Retries share what is left, so that they end. */
+  #isPerRequest: boolean;
 
   /**
    * `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error
@@ -71,9 +72,11 @@ export class WaitDeadline {
     this.#calls = calls;
     this.#waitQueue = waitQueue;
     const { timeoutMs = Infinity, signal } = options;
-    this.#signal = calls.limits({ signal }).signal;
+    // Validates the signal.
+    calls.limits({ signal });
     this.#limits = untraced(timeoutMs === Infinity ? { timeoutMs, signal } : calls.limits(options));
     this.#leftMs = calls.driver.countDown(this.#limits);
+    this.#isPerRequest = RESTARTS_ON_PROGRESS in this.#limits;
   }
 
   /**
@@ -116,8 +119,9 @@ export class WaitDeadline {
     const { driver } = this.#calls;
     const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
     this.#failures += 1;
+    this.#isPerRequest = false;
     const leftMs = this.#leftMs();
-    if (leftMs > 0) await this.#calls.pause(pauseMs, { timeoutMs: leftMs, signal: this.#signal });
+    if (leftMs > 0) await this.#calls.pause(pauseMs, { ...this.#limits, timeoutMs: leftMs });
     if (pauseMs >= leftMs || this.#leftMs() <= 0) throw error;
   }
 
@@ -126,6 +130,7 @@ export class WaitDeadline {
    * revoke it.
    */
   async revoke(lease: Lease): Promise<void> {
+    this.#isPerRequest = false;
     try {
       await this.repeat((limits) => lease.revoke(limits));
     } catch (error) {
@@ -137,6 +142,7 @@ export class WaitDeadline {
 
   /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
   limits(): TimeoutAndSignal {
+    if (this.#isPerRequest) return this.#limits;
     const leftMs = this.#leftMs();
     if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMER_MS) };
     const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
@@ -147,7 +153,7 @@ export class WaitDeadline {
   /** Returns the deadline for cleanup requests, which must run even after this deadline or an abort. */
   forCleanup(): WaitDeadline {
     const isLate = this.#leftMs() < CLEANUP_LIMITS.timeoutMs;
-    if (!isLate && this.#signal?.aborted !== true) return this;
+    if (!isLate && this.#limits.signal?.aborted !== true) return this;
     return new WaitDeadline(this.#calls, this.#waitQueue, CLEANUP_LIMITS);
   }
 

@@ -13,6 +13,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import type { ConnectionPoolOptions, RequestTrackerOptions } from './options.ts';
+import type { SendQueues } from './queues/send-queues.ts';
 import { RequestTracker } from './request-tracker.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
@@ -28,7 +29,6 @@ import type {
   PendingRequest,
   RequestResult,
   ResultReceiver,
-  TimeoutKind,
   WriteResponseMessage,
 } from './state/request.ts';
 import * as failures from './state/request-errors.ts';
@@ -98,6 +98,8 @@ export class Engine {
   #graceUntil: Millis = 0;
   /** When the first request since the last `drain` was submitted. */
   #firstSubmitAt: Millis = Infinity;
+  /** The `arrival` of the newest request at the last `drain`. */
+  #drainedArrival = 0;
 
   constructor(options: EngineOptions, random: RandomFunction) {
     this.#requests = new RequestTracker(this.#outbox, random, this.#history, options);
@@ -136,20 +138,8 @@ export class Engine {
     return this.#requests.openCount;
   }
 
-  /**
-   * Returns for how long after `since` the cluster kept completing the requests that were queued at that
-   * time.
-   */
-  queueMovedMs(since: Millis): Millis {
-    return Math.max(0, this.#requests.waiting.movedAt(since) - since);
-  }
-
-  /**
-   * Returns false if the client's queue is so full that `submit` would reject a read or a put. The caller can
-   * then skip encoding the request.
-   */
-  admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
-    return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now, timeoutKind);
+  get queues(): Readonly<Pick<SendQueues, 'admits' | 'arrivals' | 'progress' | 'hasBacklog' | 'holdWrites'>> {
+    return this.#requests.waiting;
   }
 
   submit(
@@ -157,11 +147,11 @@ export class Engine {
     timeoutMs: Millis,
     now: Millis,
     receiver: ResultReceiver = null,
-    timeoutKind: TimeoutKind = 'given',
+    isDeadline = true,
   ): number {
     this.#startIfLazy(timeoutMs);
     this.#connections.onRequest(payload, now);
-    const id = this.#requests.submit(payload, timeoutMs, now, receiver, timeoutKind);
+    const id = this.#requests.submit(payload, timeoutMs, now, receiver, isDeadline);
     this.#firstSubmitAt = Math.min(this.#firstSubmitAt, now);
     if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
     return id;
@@ -178,18 +168,6 @@ export class Engine {
     if (this.#phase !== 'lazy') return;
     this.#phase = 'running';
     this.#connections.capSeedWait(timeoutMs);
-  }
-
-  /**
-   * Delays all writes that are submitted from now on. Pass the returned handle to `releaseWrites` to release
-   * them.
-   */
-  holdWrites(): number {
-    return this.#requests.waiting.holdWrites();
-  }
-
-  releaseWrites(hold: number): void {
-    this.#requests.waiting.releaseWrites(hold);
   }
 
   abort(id: number, reason: unknown): void {
@@ -259,10 +237,10 @@ export class Engine {
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
     // A synchronous loop that makes very many calls can take seconds, in which none of them can complete.
-    // That time must not count toward their default timeouts.
-    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS) {
-      this.#requests.restartTimeouts(this.#firstSubmitAt, now);
-    }
+    // So the client's timeout starts only now for the new requests.
+    const { arrivals, progress } = this.queues;
+    if (arrivals > this.#drainedArrival) progress.record(this.#drainedArrival + 1, now);
+    this.#drainedArrival = arrivals;
     this.#firstSubmitAt = Infinity;
     this.#expireRequestsAndWatches(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
@@ -404,7 +382,7 @@ export class Engine {
     if (this.limits !== null) this.#requests.onConnected();
     const leader = this.#connections.leader();
     if (leader !== null && leader !== this.#leader) {
-      this.#requests.leaderFound(now);
+      this.#requests.leaderFound();
       this.watches.leaderFound();
     }
     this.#leader = leader;

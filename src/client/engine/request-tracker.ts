@@ -43,7 +43,6 @@ import {
   type RequestResult,
   type ResponseMessage,
   type ResultReceiver,
-  type TimeoutKind,
   toClientMessage,
 } from './state/request.ts';
 import * as failures from './state/request-errors.ts';
@@ -99,7 +98,7 @@ export class RequestTracker {
     timeoutMs: Millis,
     now: Millis,
     receiver: ResultReceiver = null,
-    timeoutKind: TimeoutKind = 'given',
+    isDeadline = true,
   ): number {
     const id = this.#ids.take(this.#open);
     const { waiting } = this;
@@ -109,27 +108,17 @@ export class RequestTracker {
       typeof receiver === 'function' ||
       (bypassesOverloadCheck(payload)
         ? waiting.canAccept(payload)
-        : waiting.admits(timeoutMs, now, timeoutKind));
+        : waiting.admits(timeoutMs, now, isDeadline));
     if (!isAdmitted) {
       this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
       return id;
     }
-    const request = newRequest(id, payload, timeoutMs, now, receiver, timeoutKind);
+    const request = newRequest(id, payload, timeoutMs, now, receiver, isDeadline);
     resumeUnknownWrite(request, this.sessions);
     this.#open.add(request);
     if (payload.kind === 'connect') this.#connectCalls.add(request);
-    else waiting.enqueue(request, now);
+    else waiting.enqueue(request);
     return id;
-  }
-
-  /** Restarts the default timeouts of the requests that were submitted since this time. */
-  restartTimeouts(since: Millis, now: Millis): void {
-    for (const request of this.#open.all(({ submittedAt }) => submittedAt >= since)) {
-      const awaitsRetry = request.attempts > 0 && request.phase.at !== 'inFlight';
-      if (request.timeoutKind === 'given' || awaitsRetry) continue;
-      request.deadline = now + request.leftBeforeWaitMs;
-      this.#open.setTimer(request, request.deadline);
-    }
   }
 
   /** Fails a request that its caller has aborted, and cancels it at the node if it is in flight. */
@@ -172,7 +161,7 @@ export class RequestTracker {
         action === 'renumber' ? now : now + retryDelayMs(request.attempts, this.#random),
       );
     }
-    if (request.outcomeUnknown) this.#retryOldestWrite(now);
+    if (request.outcomeUnknown) this.#retryOldestWrite();
     return true;
   }
 
@@ -181,12 +170,8 @@ export class RequestTracker {
    * number, and a session that is full accepts such writes only in order. If each waited for its random retry
    * delay, the delays would add up and most of the writes would time out.
    */
-  #retryOldestWrite(now: Millis): void {
-    this.waiting.endDelaysOf(now, (request) => {
-      const matches = request.slot?.isOldest === true;
-      if (matches) request.skipsBudget = true;
-      return matches;
-    });
+  #retryOldestWrite(): void {
+    this.waiting.endDelaysOf((request) => request.slot?.isOldest === true);
   }
 
   rejected(link: NodeConnection, failed: FailedMessage, now: Millis): void {
@@ -196,8 +181,9 @@ export class RequestTracker {
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
     // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is
     // pointless. Retry only if time is left, which happens when the node has capped a long timeout at its own
-    // maximum.
-    const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_DELAY_MS;
+    // maximum, or after progress.
+    const isOver =
+      error.code === 'TIMEOUT' && this.waiting.updateDeadline(request) - now < MIN_RESEND_DELAY_MS;
     const mayRetry = this.#retry && safe && error.retryable && !isOver;
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
@@ -259,12 +245,8 @@ export class RequestTracker {
   /**
    * Retries immediately the requests that were rejected with NO_QUORUM. Called when a new leader is known.
    */
-  leaderFound(now: Millis): void {
-    this.waiting.endDelaysOf(now, (request) => {
-      const matches = request.bestError?.code === 'NO_QUORUM';
-      if (matches) request.skipsBudget = true;
-      return matches;
-    });
+  leaderFound(): void {
+    this.waiting.endDelaysOf((request) => request.bestError?.code === 'NO_QUORUM');
   }
 
   /**
@@ -280,7 +262,7 @@ export class RequestTracker {
 
   /**
    * Fails the requests whose deadline has passed. `isInGrace` is true shortly after this process was paused.
-   * Requests in flight do not time out during that period, because their responses may be waiting unread in a
+   * A request that a response could save does not time out then, because that response may be unread in a
    * socket. `queuedError` builds the error for a request that times out while it is queued. `cause` returns a
    * better explanation, if any.
    */
@@ -291,9 +273,13 @@ export class RequestTracker {
     cause: () => QuorateError | null,
   ): void {
     for (const request of this.#open.dueBy(now)) {
-      this.waiting.extendDeadline(request);
-      const { deadline, phase } = request;
-      if (deadline > now || (isInGrace && phase.at === 'inFlight')) continue;
+      const { phase } = request;
+      const deadline = this.waiting.updateDeadline(request);
+      // A timer that triggers a retry stays due for `resendPending` or `endDelays`.
+      const triggersRetry = phase.at === 'inFlight' ? this.#retry : this.waiting.isInBackoff(request);
+      if (!triggersRetry) this.#open.setTimer(request, deadline);
+      const awaitsResponse = phase.at === 'inFlight' || (phase.at === 'queued' && !request.isDeadline);
+      if (deadline > now || (isInGrace && awaitsResponse)) continue;
       const final = withoutStackTrace(() =>
         phase.at === 'inFlight' ? failures.noResponseError(request, phase.link, now) : queuedError(request),
       );
@@ -328,7 +314,7 @@ export class RequestTracker {
       this.#markOutcomeUnknown(request);
       request.avoid = link;
       request.skipsBudget = true;
-      this.waiting.enqueue(request, now);
+      this.waiting.enqueue(request);
     }
   }
 
@@ -353,7 +339,7 @@ export class RequestTracker {
         this.waiting.remove(request);
         const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
         if (mayTry) this.#send(request, link, now);
-        else this.waiting.awaitToken(request, now);
+        else this.waiting.awaitToken(request);
       }
     }
   }
@@ -380,7 +366,7 @@ export class RequestTracker {
     request.slot?.sent();
     this.#staleRetries.sent(request);
     request.skipsBudget = false;
-    const leftMs = request.deadline - now;
+    const leftMs = this.waiting.updateDeadline(request) - now;
     link.add(request, now);
     request.node = link.nodeId;
     if (this.#retry) {
@@ -470,8 +456,7 @@ export class RequestTracker {
   #remove(request: PendingRequest): void {
     const { phase } = request;
     if (phase.at === 'inFlight') phase.link.release(request);
-    else if (this.#connectCalls.has(request)) this.#connectCalls.delete(request);
-    else this.waiting.remove(request);
+    else if (!this.#connectCalls.delete(request)) this.waiting.remove(request);
     request.phase = SETTLED;
     this.waiting.order.unblock(request);
     this.#staleRetries.settled(request);

@@ -577,13 +577,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);
     if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
-    let deadline = this.#calls.deadline(options);
-    const limits = (): TimeoutAndSignal => deadline();
-    // The default timeout detects a cluster that does not respond, so it starts again while earlier calls
-    // commit.
-    const turn = new TransactionTurn(this.#calls, () => {
-      if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
-    });
+    const limits = this.#calls.deadline(options);
+    const turn = new TransactionTurn(this.#calls);
     const delay = turn.delayOfStart(this.#calls.limits(options));
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;

@@ -13,7 +13,7 @@
  *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
  */
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 import { keyBytes } from '../arguments/keys.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
@@ -57,6 +57,8 @@ type TurnState =
       readonly keys: ReadWriteSet;
       readonly since: number;
       readonly grant: () => void;
+      /** Restarts the client's timeout, because a call that has waited longer has committed. */
+      readonly restart: () => void;
     }
   | { readonly is: 'held'; readonly keys: ReadWriteSet; readonly since: number };
 
@@ -67,19 +69,13 @@ export class TransactionTurn {
   readonly #calls: RequestSender;
   readonly #table: TurnTable;
   readonly #startedAt: number;
-  readonly #onProgress: () => void;
   #state: TurnState = { is: 'none' };
   /** While this call has the turn, it blocks the calls that started before this time of the table's clock. */
   #blocksBefore = Infinity;
   #blocked: TransactionTurn[] = [];
 
-  /**
-   * `onProgress` is called when a call that has waited longer commits while this one waits for it, and after
-   * a delayed start.
-   */
-  constructor(calls: RequestSender, onProgress: () => void) {
+  constructor(calls: RequestSender) {
     this.#calls = calls;
-    this.#onProgress = onProgress;
     this.#table = TABLES.get(calls) ?? {
       readers: new Map(),
       writers: new Map(),
@@ -96,11 +92,11 @@ export class TransactionTurn {
   /**
    * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer
    * between them. Starting 100,000 functions concurrently would block the process for seconds, while its
-   * leases run out. A call with a given timeout or a signal starts immediately, because this wait would
+   * leases run out. A call with a deadline or a signal starts immediately, because this wait would
    * notice neither.
    */
   delayOfStart(limits: TimeoutAndSignal): Promise<void> | null {
-    if (!(IS_DEFAULT_TIMEOUT in limits) || limits.signal !== undefined) return null;
+    if (!(RESTARTS_ON_PROGRESS in limits) || limits.signal !== undefined) return null;
     const table = this.#table;
     if (table.openCalls <= GROUP_CALLS) return null;
     if (table.group === null || table.group.calls === GROUP_CALLS) {
@@ -112,7 +108,7 @@ export class TransactionTurn {
       table.group = { start, calls: 0 };
     }
     table.group.calls += 1;
-    return table.group.start.then(this.#onProgress);
+    return table.group.start;
   }
 
   /** Whether another call has the turn for these keys. */
@@ -123,12 +119,18 @@ export class TransactionTurn {
   /** Waits for the turn, or keeps it for other keys. `limits` throws at the deadline. */
   async take(keys: ReadWriteSet, limits: () => TimeoutAndSignal): Promise<void> {
     if (this.#state.is === 'held') return this.#hold(keys, this.#state.since);
+    const initial = limits();
+    let remaining = limits;
+    const restart = (): void => {
+      if (RESTARTS_ON_PROGRESS in initial) remaining = this.#calls.startTimeout(initial);
+    };
+    restart();
     const granted = new Promise<void>((grant) => {
-      this.#state = { is: 'waiting', keys, since: this.#table.clock++, grant };
+      this.#state = { is: 'waiting', keys, since: this.#table.clock++, grant, restart };
     });
     this.#advance();
     while (this.#state.is === 'waiting') {
-      const left = limits();
+      const left = remaining();
       if (left.signal?.aborted === true) throw alreadyAbortedError(left.signal);
       await this.#calls.waitAtMost(granted, left);
     }
@@ -156,7 +158,7 @@ export class TransactionTurn {
     const own = this.#state;
     if (own.is !== 'held') return;
     for (const turn of this.#blocked) {
-      if (turn.#state.is === 'waiting' && turn.#state.since > own.since) turn.#onProgress();
+      if (turn.#state.is === 'waiting' && turn.#state.since > own.since) turn.#state.restart();
     }
   }
 

@@ -151,7 +151,7 @@ export class Lease implements AsyncDisposable {
   async revoke(options: CallOptions = {}): Promise<number> {
     checkArguments('call', arguments, 1);
     // A call with invalid options must leave the lease renewing.
-    toTimeoutAndSignal(options, undefined);
+    toTimeoutAndSignal(options);
     this.#stopRenewing();
     return await this.#context.revoke(this.id, options);
   }

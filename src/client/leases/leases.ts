@@ -126,6 +126,7 @@ export class Leases {
   async #grantRetryingIfExpired(options: GrantOptions): Promise<Lease> {
     checkOptionNames('grant', options);
     const limits = this.#calls.deadline(options);
+    let retryLimits: typeof limits | undefined;
     for (;;) {
       const lease = await this.#grantOnce({ ...options, ...limits() });
       if (this.#ended !== null) {
@@ -133,7 +134,9 @@ export class Leases {
         throw closedError();
       }
       if (!lease.lost.aborted) return lease;
-      await lease.end(limits().timeoutMs);
+      // Retries have a deadline, because they would never end if the TTL is shorter than every response time.
+      retryLimits ??= this.#calls.deadline({ timeoutMs: limits().timeoutMs });
+      await lease.end(retryLimits().timeoutMs);
     }
   }
 

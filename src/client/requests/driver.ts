@@ -6,7 +6,7 @@ import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
-import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import { operationNameOf } from '../engine/rules/request-payload.ts';
@@ -14,12 +14,7 @@ import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
 import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchParams, WatchUpdate } from '../engine/state/open-watch.ts';
-import {
-  type PromiseCallbacks,
-  type ResponseMessage,
-  settleCallerPromise,
-  type TimeoutKind,
-} from '../engine/state/request.ts';
+import { type PromiseCallbacks, type ResponseMessage, settleCallerPromise } from '../engine/state/request.ts';
 import { alreadyAbortedError, clusterReplacedError, queueFullError } from '../engine/state/request-errors.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import {
@@ -82,8 +77,6 @@ export class EngineDriver {
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
   #flushPlanned = false;
-  /** The current event-loop turn. The next flush ends it. */
-  #turn: { endedAt?: number } = {};
   #readsSinceSend = 0;
   /** One rejected promise, shared by all calls that are rejected for overload in the same event-loop turn. */
   #rejection: Promise<never> | null = null;
@@ -134,28 +127,21 @@ export class EngineDriver {
     return this.#platform.schedule(Math.min(MAX_TIMER_MS, Math.ceil(delayMs)), run);
   }
 
-  /**
-   * Starts the timeout of a call that makes several requests. The returned function gives the remaining
-   * milliseconds. While requests are queued, the default timeout excludes the time in which the cluster
-   * serves the call's request or earlier ones. It also excludes the rest of the event-loop turn in which the
-   * request was made, because a synchronous loop of many calls can block all responses for seconds.
-   */
+  /** Starts the timeout of a wait that is not a request. The returned function gives the milliseconds left. */
   countDown(limits: TimeoutAndSignal): () => number {
-    let leftMs = limits.timeoutMs;
+    const { arrivals, progress } = this.#engine.queues;
+    // No request is ahead of position 0, so nothing moves a deadline.
+    const position = isDeadline(limits) ? 0 : arrivals;
     const startedAt = this.now();
-    if (!(IS_DEFAULT_TIMEOUT in limits)) return () => leftMs - (this.now() - startedAt);
-    let turn = this.#turn;
-    this.#scheduleFlush();
-    return () => {
-      const now = this.now();
-      // A call submits its request just after it reads the remaining time. Measuring from the end of that
-      // event-loop turn includes this request.
-      const since = turn.endedAt ?? now;
-      leftMs -= now - since - this.#engine.queueMovedMs(since);
-      turn = this.#turn;
-      this.#scheduleFlush();
-      return leftMs;
-    };
+    return () => progress.deadlineOf(position, startedAt, limits.timeoutMs) - this.now();
+  }
+
+  /** Sends what can be sent. The returned function tells whether any of the rest is still queued. */
+  trackBacklog(): () => boolean {
+    const { queues } = this.#engine;
+    const { arrivals } = queues;
+    if (queues.hasBacklog(arrivals)) this.flush();
+    return () => queues.hasBacklog(arrivals);
   }
 
   get transactScope(): TransactScope | undefined {
@@ -193,7 +179,7 @@ export class EngineDriver {
    * that each call appears in the trace.
    */
   rejection(limits: TimeoutAndSignal): Promise<never> | null {
-    const isAdmitted = this.#engine.admits(limits.timeoutMs, this.#platform.now(), timeoutKindOf(limits));
+    const isAdmitted = this.#engine.queues.admits(limits.timeoutMs, this.now(), isDeadline(limits));
     if (isAdmitted || this.#platform.trace?.isOn() === true) return null;
     this.#rejection ??= handledRejection(queueFullError());
     return this.#rejection;
@@ -212,8 +198,8 @@ export class EngineDriver {
   }
 
   #submit(work: RequestPayload, limits: TimeoutAndSignal, receiver: PromiseCallbacks): number {
-    const now = this.#platform.now();
-    const id = this.#engine.submit(work, limits.timeoutMs, now, receiver, timeoutKindOf(limits));
+    const now = this.now();
+    const id = this.#engine.submit(work, limits.timeoutMs, now, receiver, isDeadline(limits));
     this.#scheduleFlush();
     if (work.kind === 'read') this.#readsSinceSend += 1;
     if (this.#readsSinceSend === READS_PER_SEND) this.#send(this.#engine.takeFrames(now));
@@ -286,9 +272,9 @@ export class EngineDriver {
    * order.
    */
   holdWrites(): () => void {
-    const hold = this.#engine.holdWrites();
+    const release = this.#engine.queues.holdWrites();
     return () => {
-      this.#engine.releaseWrites(hold);
+      release();
       this.#scheduleFlush();
     };
   }
@@ -298,7 +284,7 @@ export class EngineDriver {
    * error, if any.
    */
   watch(terms: WatchParams, timeoutMs: number, onUpdate: (news: WatchUpdate) => void): WatchStream {
-    const id = this.#engine.watch(terms, timeoutMs, this.#platform.now());
+    const id = this.#engine.watch(terms, timeoutMs, this.now());
     this.#streams.set(id, onUpdate);
     this.#scheduleFlush();
     return {
@@ -315,7 +301,7 @@ export class EngineDriver {
         this.#engine.watches.close(id);
         this.#scheduleFlush();
       },
-      status: () => this.#engine.watches.status(id, this.#platform.now()),
+      status: () => this.#engine.watches.status(id, this.now()),
     };
   }
 
@@ -355,9 +341,7 @@ export class EngineDriver {
   /** Carries out the engine's output now, instead of at the end of the turn. This sends the new requests. */
   flush(): void {
     this.#rejection = null;
-    const output = this.#engine.drain(this.#platform.now());
-    this.#turn.endedAt = this.now();
-    this.#turn = {};
+    const output = this.#engine.drain(this.now());
     const { dials, frames, closes, warning, wakeAt } = output;
     this.#send(frames);
     for (const connection of closes) this.#sockets.get(connection)?.close();
@@ -409,16 +393,16 @@ export class EngineDriver {
   #dial({ connection, address }: DialRequest): void {
     const socket = dial(this.#platform, this.#credentials, address, {
       opened: () => {
-        this.#engine.opened(connection, this.#platform.now());
+        this.#engine.opened(connection, this.now());
         this.flush();
       },
-      onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),
+      onBytes: () => this.#engine.onBytes(connection, this.now()),
       frame: (bytes) => this.#onFrameReceived(connection, bytes),
       malformed: (reason) => this.#dropMalformedConnection(connection, reason),
       closed: (reason, code = 'UNAVAILABLE', cause) => {
         this.#sockets.delete(connection);
         const failure = isProxyError(cause) ? cause : new QuorateError(code, reason, { cause });
-        this.#engine.lost(connection, failure, this.#platform.now());
+        this.#engine.lost(connection, failure, this.now());
         this.flush();
         if (this.#sockets.size === 0) this.#lastSocketClosed?.();
       },
@@ -429,7 +413,7 @@ export class EngineDriver {
   #onFrameReceived(connection: ConnectionId, bytes: Uint8Array): void {
     const decoded = decodeServerFrame(bytes, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!decoded.ok) return this.#dropMalformedConnection(connection, decoded.reason);
-    this.#engine.received(connection, decoded.value, this.#platform.now());
+    this.#engine.received(connection, decoded.value, this.now());
     const results = this.#engine.takeResults();
     if (results === null) return this.flush();
     // A caller that gets its response usually sends the next request. One flush at the end of the turn serves
@@ -439,7 +423,7 @@ export class EngineDriver {
   }
 
   #dropMalformedConnection(connection: ConnectionId, reason: string): void {
-    this.#engine.drop(connection, new QuorateError('FRAME_INVALID', reason), this.#platform.now());
+    this.#engine.drop(connection, new QuorateError('FRAME_INVALID', reason), this.now());
     this.flush();
   }
 
@@ -452,16 +436,15 @@ export class EngineDriver {
     this.#cancelTimer();
     this.#timerAt = wakeAt;
     if (wakeAt === Infinity) return;
-    const delayMs = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(wakeAt - this.#platform.now())));
-    this.#cancelTimer = this.#platform.schedule(delayMs, () => {
+    this.#cancelTimer = this.schedule(Math.max(0, wakeAt - this.now()), () => {
       this.#timerAt = Infinity;
       this.flush();
     });
   }
 }
 
-function timeoutKindOf(limits: TimeoutAndSignal): TimeoutKind {
-  return IS_DEFAULT_TIMEOUT in limits ? 'default' : 'given';
+function isDeadline(limits: TimeoutAndSignal): boolean {
+  return !(RESTARTS_ON_PROGRESS in limits);
 }
 
 /**

@@ -1,10 +1,14 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { checkReadOptions, type TimeoutAndSignal, toTimeoutAndSignal } from '../arguments/checked-options.ts';
+import {
+  checkReadOptions,
+  RESTARTS_ON_PROGRESS,
+  type TimeoutAndSignal,
+  toTimeoutAndSignal,
+} from '../arguments/checked-options.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -25,14 +29,12 @@ export const CLEANUP_LIMITS: TimeoutAndSignal = { timeoutMs: CLEANUP_TIMEOUT_MS,
 export class RequestSender {
   readonly driver: EngineDriver;
   /** The timeout of calls that do not set one. */
-  readonly timeoutMs: number;
-  readonly #givenTimeoutMs: number | undefined;
+  readonly #inherited: TimeoutAndSignal;
 
-  /** `timeoutMs` is the option of `connect`. */
-  constructor(driver: EngineDriver, timeoutMs: number | undefined) {
+  /** `timeoutMs` is the option of `connect`. With `isDeadline`, progress does not restart it. */
+  constructor(driver: EngineDriver, timeoutMs: number, isDeadline = false) {
     this.driver = driver;
-    this.timeoutMs = timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    this.#givenTimeoutMs = timeoutMs;
+    this.#inherited = { timeoutMs, signal: undefined, ...(!isDeadline && { [RESTARTS_ON_PROGRESS]: true }) };
   }
 
   /**
@@ -143,12 +145,15 @@ export class RequestSender {
   }
 
   /** Sleeps for `pauseMs`, or until the timeout passes or the signal aborts if that happens sooner. */
-  async pause(pauseMs: number, { timeoutMs, signal }: TimeoutAndSignal): Promise<void> {
-    await this.waitAtMost(new Promise(() => {}), { timeoutMs: Math.min(pauseMs, timeoutMs), signal });
+  async pause(pauseMs: number, limits: TimeoutAndSignal): Promise<void> {
+    await this.waitAtMost(new Promise(() => {}), {
+      ...limits,
+      timeoutMs: Math.min(pauseMs, limits.timeoutMs),
+    });
   }
 
   limits(options: CallOptions): TimeoutAndSignal {
-    const limits = toTimeoutAndSignal(options, this.#givenTimeoutMs);
+    const limits = toTimeoutAndSignal(options, this.#inherited);
     return IS_UNTRACED in options ? untraced(limits) : limits;
   }
 
@@ -160,11 +165,16 @@ export class RequestSender {
   }
 
   /**
-   * Starts one deadline for a call that makes several requests. The returned function gives the remaining
-   * timeout and the signal for the next request, and throws TIMEOUT after the deadline.
+   * Returns a function that gives the limits for each request of a call that makes several. The requests
+   * share the call's own deadline. Without one, each gets the client's timeout.
    */
   deadline(options: CallOptions): () => TimeoutAndSignal {
     const limits = this.limits(options);
+    return RESTARTS_ON_PROGRESS in limits ? () => limits : this.startTimeout(limits);
+  }
+
+  /** Returns a function that gives what is left of `limits`, and throws TIMEOUT once nothing is. */
+  startTimeout(limits: TimeoutAndSignal): () => TimeoutAndSignal {
     const leftMs = this.driver.countDown(limits);
     return () => {
       const timeoutMs = leftMs();

@@ -99,9 +99,9 @@ export class OrderedRun {
       case 'expire':
         return this.#cluster.expireSession();
       case 'hold': {
-        const hold = this.#engine.holdWrites();
+        const release = this.#engine.queues.holdWrites();
         return this.#time.after(event.ms, () => {
-          this.#engine.releaseWrites(hold);
+          release();
           this.#drain();
         });
       }

@@ -59,16 +59,16 @@ export const CLIENT = [
     effect:
       'The later calls of a burst time out in the client, although the cluster answers all that it gets.',
     file: 'src/client/engine/queues/send-queues.ts',
-    find: 'if (deadline <= request.deadline) return;',
-    replace: 'return;',
+    find: 'this.progress.record(arrival, now);',
+    replace: ';',
     detector: { test: 'test/unit/client/bursts.test.ts' },
   },
   {
     name: 'client-any-response-is-progress',
     effect: 'Writes wait through an outage far beyond their timeout, because local reads are still answered.',
     file: 'src/client/engine/queues/send-queues.ts',
-    find: 'this.#progress.movedAt(request.waitsSince)',
-    replace: 'this.#progress.movedAt(Infinity)',
+    find: 'this.progress.record(arrival, now)',
+    replace: 'this.progress.record(1, now)',
     detector: { test: 'test/unit/client/bursts.test.ts' },
   },
   {

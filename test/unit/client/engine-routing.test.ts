@@ -353,16 +353,16 @@ test('a request queue that is too full even for deletions still accepts a renewa
 test('holdWrites delays later writes but not reads, and a second hold does not delay the writes of the first', () => {
   const fixture = EngineFixture.threeNodes();
   fixture.clearSent();
-  const first = fixture.engine.holdWrites();
+  const releaseFirst = fixture.engine.queues.holdWrites();
   const one = fixture.submit(WRITE);
   const read = fixture.submit(READ);
-  const second = fixture.engine.holdWrites();
+  const releaseSecond = fixture.engine.queues.holdWrites();
   const two = fixture.submit(WRITE);
   expect(fixture.sentTo('a:1')).toEqual([`read ${read}`]);
-  fixture.engine.releaseWrites(first);
+  releaseFirst();
   fixture.drain();
   expect(fixture.sentTo('a:1')).toEqual([`write ${one}`]);
-  fixture.engine.releaseWrites(second);
+  releaseSecond();
   fixture.drain();
   expect(fixture.sentTo('a:1')).toEqual([`write ${two}`]);
 });

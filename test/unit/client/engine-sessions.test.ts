@@ -94,7 +94,7 @@ describe('a session', () => {
     for (let count = 1; count < MAX_IN_FLIGHT_WRITES; count += 1) {
       fixture.receive('a:1', counted(fixture.submit(INCREMENT)));
     }
-    fixture.engine.holdWrites();
+    fixture.engine.queues.holdWrites();
     fixture.engine.abort(fixture.submit(INCREMENT), new Error('never mind'));
     fixture.drain();
     fixture.clearSent();

@@ -108,7 +108,6 @@ export class KeyWriteOrder {
     const state = this.#keys.size === 0 ? undefined : this.#keys.get(writtenKeyOf(request) ?? '');
     if (state === undefined) return false;
     if (request.attempts === 0) {
-      request.lane?.remove(request);
       state.waiting.push(request);
       return true;
     }
@@ -127,7 +126,7 @@ export class KeyWriteOrder {
       if (state === undefined || state.blockers.size > 0) continue;
       this.#keys.delete(key);
       hasReleased ||= state.waiting.size > 0;
-      lane.merge(state.waiting);
+      for (const request of state.waiting) lane.push(request);
     }
     return hasReleased;
   }

@@ -8,6 +8,8 @@ import type { PendingRequest } from '../state/request.ts';
 export class PendingRequestQueue {
   #first: PendingRequest | null = null;
   #last: PendingRequest | null = null;
+  /** The queued request at which the last search of `push` ended, if any. */
+  #inserted: PendingRequest | null = null;
   #size = 0;
 
   get size(): number {
@@ -19,9 +21,18 @@ export class PendingRequestQueue {
   }
 
   /**
-   * Inserts `request` into the queue. `behind` is the queued request that will follow it; null appends it.
+   * Moves a request here, in the order of `rank`, so that a retry keeps its place. Appending takes constant
+   * time. Retries that are inserted in ascending order share one pass over the queue.
    */
-  push(request: PendingRequest, behind: PendingRequest | null = null): void {
+  push(request: PendingRequest): void {
+    request.lane?.remove(request);
+    const { rank } = request;
+    let behind: PendingRequest | null = null;
+    if (this.#last !== null && this.#last.rank > rank) {
+      behind = this.#inserted !== null && this.#inserted.rank <= rank ? this.#inserted : this.#first;
+      while (behind !== null && behind.rank <= rank) behind = behind.behind;
+      this.#inserted = request;
+    }
     const before = behind === null ? this.#last : behind.before;
     request.lane = this;
     request.before = before;
@@ -33,19 +44,10 @@ export class PendingRequestQueue {
     this.#size += 1;
   }
 
-  /** Moves all requests from `other` into this queue, merging the two by arrival order. */
-  merge(other: PendingRequestQueue): void {
-    let behind = this.#first;
-    for (const request of other) {
-      other.remove(request);
-      while (behind !== null && behind.arrival < request.arrival) behind = behind.behind;
-      this.push(request, behind);
-    }
-  }
-
   /** Removes a request, which must be in this queue. */
   remove(request: PendingRequest): void {
     const { before, behind } = request;
+    if (request === this.#inserted) this.#inserted = before;
     if (before === null) this.#first = behind;
     else before.behind = behind;
     if (behind === null) this.#last = before;

@@ -1,16 +1,21 @@
 /**
  * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry.
- * Their memory is limited. A request with the default timeout waits for as long as the queue moves. One with
- * a given timeout is rejected with OVERLOADED if it would wait for too much of that time.
+ * Their memory is limited. A request with a deadline is rejected with OVERLOADED if it would wait for too
+ * much of its time.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
+import {
+  isKeepAliveRequest,
+  isWorkerRequest,
+  needsLeader,
+  type RequestPayload,
+} from '../rules/request-payload.ts';
 import type { RetryBudget } from '../rules/retry-policy.ts';
 import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import type { PendingRequest, TimeoutKind } from '../state/request.ts';
+import type { PendingRequest } from '../state/request.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 import { KeyWriteOrder } from './key-write-order.ts';
 import { QueueProgress } from './queue-progress.ts';
@@ -32,17 +37,12 @@ export class SendQueues {
   readonly #awaitingToken = new PendingRequestQueue();
   readonly #open: PendingRequests;
   #bytes = 0;
-  #arrivals = 0;
-  #lastHold = 0;
-  /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
-  readonly #holds = new Set<number>();
-  /**
-   * The writes that were submitted while `holdWrites` was in effect. Each maps to the newest `holdWrites`
-   * handle at that time, and waits until that handle and all older ones are released.
-   */
-  readonly #heldBack = new Map<PendingRequest, number>();
+  /** The `arrival` of the newest request. */
+  arrivals = 0;
+  /** The `holdWrites` calls that have not been released, oldest first, with `arrivals` at that time. */
+  readonly #holds = new Set<{ readonly after: number }>();
   readonly order = new KeyWriteOrder();
-  readonly #progress = new QueueProgress();
+  readonly progress = new QueueProgress();
   readonly #waitEstimator = new QueueWaitEstimator();
   /**
    * Number of queued requests, including writes that wait for earlier writes to the same key
@@ -62,8 +62,8 @@ export class SendQueues {
   /**
    * Yields the queues of requests in the order in which they are sent:
    *
-   * 1. urgent requests, such as lease renewals
-   * 2. requests for the leader
+   * 1. urgent requests: renewals, and then the requests of queue workers, which carry job outcomes
+   * 2. other requests for the leader
    * 3. reads that any node can serve; they are separate so that a full connection to the leader does not
    *    delay them
    *
@@ -94,10 +94,10 @@ export class SendQueues {
   }
 
   /** Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. */
-  admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
+  admits(timeoutMs: Millis, now: Millis, isDeadline: boolean): boolean {
     if (this.size === 0) return true;
     if (this.#memoryBytes >= MAX_WAITING_BYTES) return false;
-    if (timeoutKind === 'default') return true;
+    if (!isDeadline) return true;
     return this.#waitEstimator.waitMs(this.#queued, now) <= maxQueueWaitMs(timeoutMs);
   }
 
@@ -110,69 +110,52 @@ export class SendQueues {
     return this.#memoryBytes < (isKeepAliveRequest(payload) ? 1.5 : 1.25) * MAX_WAITING_BYTES;
   }
 
-  /**
-   * Records that a node has given its final response to a request. The response counts as movement of the
-   * queue if other requests are waiting.
-   *
-   * It also counts if the request was retried while the queue was moving. A retry joins the end of the
-   * queue, so it may complete last. Without a record, the call that made the request would treat the whole
-   * wait as an outage (`EngineDriver.countDown`).
-   */
-  answered({ submittedAt, attempts, waitsSince }: PendingRequest, now: Millis): void {
-    const hasWaitedAgain = attempts > 1 && this.movedAt(waitsSince) > submittedAt;
-    if (this.#queued > 0 || this.needsRetryToken || hasWaitedAgain) this.#progress.answered(submittedAt, now);
+  /** Whether an ordinary request for the leader, up to this `arrival`, is still waiting to be sent. */
+  hasBacklog(arrival: number): boolean {
+    return [this.#leaderLane, this.#unnumberedLane].some(({ first }) => first && first.arrival <= arrival);
   }
 
-  /** Returns when the queue last moved, counting only responses to requests submitted by this time. */
-  movedAt(submittedBy: Millis): Millis {
-    return this.#progress.movedAt(submittedBy);
+  /** Records that a node has given its final response to a request. */
+  answered({ payload, arrival }: PendingRequest, now: Millis): void {
+    if (!isKeepAliveRequest(payload)) this.progress.record(arrival, now);
   }
 
-  /**
-   * Moves a default deadline by the time for which the request has waited in a moving queue. Attempts and
-   * their backoff use up the timeout, so a request that is always rejected still ends.
-   */
-  extendDeadline(request: PendingRequest): void {
-    if (request.timeoutKind === 'given' || request.lane === null || request.lane === this.#delayed) return;
-    const deadline = this.#progress.movedAt(request.waitsSince) + request.leftBeforeWaitMs;
-    if (deadline <= request.deadline) return;
-    request.deadline = deadline;
-    this.#open.setTimer(request, deadline);
+  /** Applies the progress so far to the request's deadline, and returns the deadline. */
+  updateDeadline(request: PendingRequest): Millis {
+    if (!request.isDeadline) {
+      request.deadline = this.progress.deadlineOf(request.arrival, request.submittedAt, request.timeoutMs);
+    }
+    return request.deadline;
   }
 
-  /**
-   * Delays all writes that arrive from now on, and returns a handle. The writes are sent once `releaseWrites`
-   * has been called with this handle and with all older handles.
-   */
-  holdWrites(): number {
-    this.#lastHold += 1;
-    this.#holds.add(this.#lastHold);
-    return this.#lastHold;
+  isInBackoff({ lane }: PendingRequest): boolean {
+    return lane === this.#delayed;
   }
 
-  releaseWrites(hold: number): void {
-    this.#holds.delete(hold);
-    if (this.#holds.size === 0) this.#heldBack.clear();
+  /** Delays all writes that arrive from now on, until the returned function is called. */
+  holdWrites(): () => void {
+    const hold = { after: this.arrivals };
+    this.#holds.add(hold);
+    return () => this.#holds.delete(hold);
   }
 
   isHeldBack(request: PendingRequest): boolean {
     if (this.order.mustWait(request)) return true;
-    const [oldest] = this.#heldBack.size === 0 ? [] : this.#holds;
-    return oldest !== undefined && oldest <= (this.#heldBack.get(request) ?? 0);
+    const [oldest] = this.#holds.size === 0 ? [] : this.#holds;
+    return oldest !== undefined && request.payload.kind === 'write' && request.arrival > oldest.after;
   }
 
-  enqueue(request: PendingRequest, now: Millis): void {
-    beginWait(request, now);
-    const isNew = request.attempts === 0;
-    if (this.#holds.size > 0 && isNew && request.payload.kind === 'write') {
-      this.#heldBack.set(request, this.#lastHold);
-    }
-    if (!isNew) {
+  enqueue(request: PendingRequest): void {
+    if (request.attempts === 0) {
+      const { payload, isDeadline, timeoutMs } = request;
+      if (!isDeadline && timeoutMs > this.progress.timeoutMs) this.progress.timeoutMs = timeoutMs;
+      this.arrivals += 1;
+      request.arrival = this.arrivals;
+      request.rank = isKeepAliveRequest(payload) ? -1 : isWorkerRequest(payload) ? 0 : request.arrival;
+    } else {
       this.order.block(request);
       this.#open.setTimer(request, request.deadline);
     }
-    this.#arrivals += 1;
-    request.arrival = this.#arrivals;
     request.phase = QUEUED;
     this.#queueFor(request).push(request);
     this.#queued += 1;
@@ -184,8 +167,7 @@ export class SendQueues {
     this.#enqueueDelayed(request, this.order.orderedRetryAt(request, until), this.#delayed);
   }
 
-  awaitToken(request: PendingRequest, now: Millis): void {
-    beginWait(request, now);
+  awaitToken(request: PendingRequest): void {
     this.order.block(request);
     this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
   }
@@ -200,8 +182,6 @@ export class SendQueues {
   remove(request: PendingRequest): void {
     const { lane } = request;
     if (lane === null) return;
-    this.extendDeadline(request);
-    if (this.#heldBack.size > 0) this.#heldBack.delete(request);
     lane.remove(request);
     this.#bytes -= request.bytes;
     if (request.phase !== QUEUED) return;
@@ -222,40 +202,35 @@ export class SendQueues {
   advance(now: Millis, budget: RetryBudget): void {
     if (this.#delayed.size === 0 && !this.needsRetryToken) return;
     for (const request of this.#open.dueBy(now)) {
-      if (request.lane === this.#delayed) this.#endDelay(request, now);
+      if (this.isInBackoff(request)) this.#endDelay(request);
     }
     for (const request of this.#awaitingToken) {
       if (!budget.take(now)) return;
-      request.skipsBudget = true;
-      this.#endDelay(request, now);
+      this.#endDelay(request, true);
     }
   }
 
   /**
    * Cuts short the retry delay of the requests that match the predicate `matches`, and queues them for
-   * sending.
+   * sending without a token of the retry budget.
    */
-  endDelaysOf(now: Millis, matches: (request: PendingRequest) => boolean): void {
+  endDelaysOf(matches: (request: PendingRequest) => boolean): void {
     for (const lane of [this.#delayed, this.#awaitingToken]) {
-      for (const request of lane) if (matches(request)) this.#endDelay(request, now);
+      for (const request of lane) if (matches(request)) this.#endDelay(request, true);
     }
   }
 
-  #endDelay(request: PendingRequest, now: Millis): void {
+  #endDelay(request: PendingRequest, skipsBudget = false): void {
+    request.skipsBudget ||= skipsBudget;
     this.remove(request);
-    this.enqueue(request, now);
+    this.enqueue(request);
   }
 
   #queueFor(request: PendingRequest): PendingRequestQueue {
-    if (isKeepAliveRequest(request.payload)) return this.#urgentLane;
+    if (request.rank <= 0) return this.#urgentLane;
     if (needsSequenceNumber(request)) return this.#unnumberedLane;
     // Writes wait for this read, so it must not queue behind them.
     if (request.payload === REVISION_READ) return this.#anyLane;
     return needsLeader(request.payload) ? this.#leaderLane : this.#anyLane;
   }
-}
-
-function beginWait(request: PendingRequest, now: Millis): void {
-  request.waitsSince = now;
-  request.leftBeforeWaitMs = request.deadline - now;
 }

@@ -7,7 +7,7 @@ import {
   variableBytesOf,
 } from '../../../wire/messages/client-protocol.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
-import { nameOfOperation } from '../../../wire/operations/header.ts';
+import { nameOfOperation, peekOperationType } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isRenewal, isRenewalOrSessionOpen, isSheddable } from '../../../wire/operations/write-priority.ts';
 
@@ -93,6 +93,14 @@ export function bypassesOverloadCheck(payload: RequestPayload): boolean {
  */
 export function isKeepAliveRequest(payload: RequestPayload): boolean {
   return payload.kind === 'repeat' && isRenewalOrSessionOpen(payload.operation);
+}
+
+/**
+ * Whether the request is a worker's `queueTake`. It carries job outcomes, so it is sent ahead of ordinary
+ * requests. The worker itself takes care not to claim new jobs ahead of a backlog.
+ */
+export function isWorkerRequest(payload: RequestPayload): boolean {
+  return payload.kind === 'repeat' && peekOperationType(payload.operation) === 'queueTake';
 }
 
 /** Whether the request renews a lease or session. The leader may hold it back to batch it with others. */

@@ -226,7 +226,7 @@ export const WAITING_OVERHEAD_BYTES = 1024;
 const DISK_STALL_MS = 750;
 
 /**
- * Returns how long a request with this given timeout may wait in the client's queue. The client rejects one
+ * Returns how long a request with this deadline may wait in the client's queue. The client rejects one
  * whose expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but
  * is always between a quarter and half of the timeout.
  */

@@ -8,6 +8,7 @@ import { maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import {
   isKeepAliveRequest,
   isRenewalRequest,
+  isWorkerRequest,
   isWrite,
   type RequestPayload,
 } from '../rules/request-payload.ts';
@@ -170,6 +171,8 @@ export class NodeConnection {
   canAccept({ payload, bytes }: ConnectionRequest): boolean {
     const most = Math.max(1, this.limits.maxInFlight);
     if (isKeepAliveRequest(payload)) return this.inFlight < 2 * most;
+    // With the byte limit, smaller requests could use up the room before a large job outcome ever fits.
+    if (isWorkerRequest(payload) && this.inFlight < most) return true;
     const maxBytes = this.#measuredBytesPerMs === null ? MAX_FIRST_UPLOAD_BYTES : MAX_LINK_BYTES;
     return this.inFlight === this.#renewalCount || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
   }

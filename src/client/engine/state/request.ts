@@ -52,12 +52,6 @@ interface RequestList {
   remove(request: PendingRequest): void;
 }
 
-/**
- * A timeout that the application has given always holds. The default leaves out the time in a queue that
- * moves.
- */
-export type TimeoutKind = 'given' | 'default';
-
 export interface PendingRequest {
   readonly id: RequestId;
   readonly receiver: ResultReceiver;
@@ -65,11 +59,11 @@ export interface PendingRequest {
   /** An upper bound of the request's size in a frame, in bytes. */
   readonly bytes: number;
   readonly submittedAt: Millis;
-  readonly timeoutKind: TimeoutKind;
+  /** False for the client's timeout, which restarts on progress (queue-progress.ts). */
+  readonly isDeadline: boolean;
+  readonly timeoutMs: Millis;
+  /** When the request times out. `SendQueues.updateDeadline` brings it up to date. */
   deadline: Millis;
-  /** When the request last began to wait in a queue, and how much of its timeout was left then. */
-  waitsSince: Millis;
-  leftBeforeWaitMs: Millis;
   phase: RequestPhase;
   /** How many times the request was sent. */
   attempts: number;
@@ -122,11 +116,10 @@ export interface PendingRequest {
    * A later write to the same key that is in flight. Its response decides whether this write may be retried.
    */
   waitsFor: PendingRequest | null;
-  /**
-   * A serial number, assigned each time the request is queued. It orders requests that are in different
-   * queues.
-   */
+  /** A serial number, assigned when the request is first queued. */
   arrival: number;
+  /** The sort key in every queue: -1 for a renewal, 0 for a worker's request, and otherwise `arrival`. */
+  rank: number;
   /**
    * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue.
    * Only the `RequestQueue` class changes these three fields.
@@ -142,7 +135,7 @@ export function newRequest(
   timeoutMs: Millis,
   now: Millis,
   receiver: ResultReceiver = null,
-  timeoutKind: TimeoutKind = 'given',
+  isDeadline = true,
 ): PendingRequest {
   return {
     id,
@@ -150,10 +143,9 @@ export function newRequest(
     payload,
     bytes: payloadSizeUpperBound(payload),
     submittedAt: now,
-    timeoutKind,
+    isDeadline,
     deadline: now + timeoutMs,
-    waitsSince: now,
-    leftBeforeWaitMs: timeoutMs,
+    timeoutMs,
     phase: QUEUED,
     attempts: 0,
     node: undefined,
@@ -169,6 +161,7 @@ export function newRequest(
     isSuperseded: false,
     waitsFor: null,
     arrival: 0,
+    rank: 0,
     lane: null,
     before: null,
     behind: null,

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Job } from '../../../../src/client/index.ts';
+import { MAX_JOBS_PER_TAKE } from '../../../../src/wire/keys/queue-keys.ts';
 import { waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
@@ -137,5 +138,31 @@ test('a worker stops although the cluster does not respond', {
     const onError = (error: unknown, job: Job | undefined): unknown => job && errors.push(error);
     await db.queue('q').work(handle, { ttlMs: 60_000, signal: stop.signal, onError });
     expect(errors).toMatchObject([{ outcome: 'unknown' }]);
+  });
+});
+
+test('a stopping worker records all outcomes, although the responses together outlast its limit', {
+  tags: ['long'],
+  timeout: 30_000,
+}, async () => {
+  const concurrency = 8 * MAX_JOBS_PER_TAKE;
+  await withJobs(concurrency, async (db, store) => {
+    const stop = new AbortController();
+    const stopped = once(stop.signal, 'abort');
+    const { script } = store.node;
+    let started = 0;
+    const handle = async (): Promise<void> => {
+      started += 1;
+      if (started === concurrency) {
+        store.node.script = {
+          ...script,
+          write: (...call) => void setTimeout(() => script.write?.(...call), 800),
+        };
+        stop.abort();
+      }
+      await stopped;
+    };
+    await db.queue('q').work(handle, { concurrency, ttlMs: 60_000, signal: stop.signal });
+    expect(await db.count({ prefix: '~queue/q#item/' })).toBe(0);
   });
 });
