@@ -148,6 +148,15 @@ export const QUEUES = [
     detector: violates('a waiting job wakes an idle worker'),
   },
   {
+    name: 'queue-outcome-waits-behind-burst',
+    effect:
+      'A worker that stops during a burst of its client loses its outcomes, and finished jobs run again.',
+    file: 'src/client/engine/queues/send-queues.ts',
+    find: 'isWorkerRequest(payload) ? 0 : request.arrival',
+    replace: 'request.arrival',
+    detector: violates('without a fault, no finished job runs again'),
+  },
+  {
     name: 'queue-push-wakes-all',
     effect: 'Each job costs a request of every idle worker.',
     file: 'src/kv/queues/stored-queue.ts',

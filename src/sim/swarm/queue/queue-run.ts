@@ -1,7 +1,7 @@
 /**
  * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile
  * workers die, stop and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is
- * restored from a backup.
+ * restored from a backup. After the faults, a worker stops during a burst of writes.
  */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import { Db } from '../../../client/db.ts';
@@ -9,12 +9,14 @@ import type { EngineDriver } from '../../../client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { HEALTHY_DISK } from '../../disk/index.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { BackupRestorer } from '../faults/backup-restorer.ts';
 import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
+import { BURST_SYNC_MS, checkStopDuringBurst, MAX_IN_FLIGHT } from './bursts.ts';
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_WINDOW_MS, PARKED_QUEUE_NAME, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
@@ -48,7 +50,11 @@ export class QueueRun extends OperatorScenario {
   #hasFaults = true;
 
   constructor(plan: ScenarioPlan) {
-    super(plan, 'queue');
+    const settingsOf: typeof plan.settingsOf = (size) =>
+      plan
+        .settingsOf(size)
+        .map((each) => ({ ...each, limits: { ...each.limits, maxInFlightPerConnection: MAX_IN_FLIGHT } }));
+    super({ ...plan, settingsOf }, 'queue');
   }
 
   protected override counts() {
@@ -75,6 +81,22 @@ export class QueueRun extends OperatorScenario {
       eventually: (invariant, missing) => this.#eventually(invariant, missing),
       fail: this.kernel.fail,
     }).check();
+    await this.#checkBurst();
+  }
+
+  async #checkBurst(): Promise<void> {
+    // The last fault can still cause an election.
+    await this.operator.pause(CALL_TIMEOUT_MS);
+    await this.settle();
+    const syncMs = { minMs: BURST_SYNC_MS, maxMs: BURST_SYNC_MS };
+    for (const { disk } of this.nodes) disk.setFaults({ ...HEALTHY_DISK, syncMs });
+    await checkStopDuringBurst({
+      invariants: this.#invariants,
+      draws: this.#jobDraws,
+      startProgram: () => this.#startProgram(),
+      pause: (ms) => this.operator.pause(ms),
+      eventually: (invariant, missing) => this.#eventually(invariant, missing),
+    });
   }
 
   async #injectFaults(): Promise<void> {
