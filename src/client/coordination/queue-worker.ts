@@ -77,7 +77,7 @@ const PROBE_MS = 50;
 const PROBE_INTERVAL_MS = 5_000;
 const BLOCKED_MS = 100;
 /**
- * A stopping worker waits for the cluster until both have passed. With `db.close`, that fits into
+ * In an outage, a stopping worker waits until both have passed. With `db.close`, that fits into
  * `docker stop`.
  */
 const AFTER_STOP_MS = 5_000;
@@ -243,7 +243,7 @@ export class QueueWorker<Out> {
       // The worker's requests overtake the client's queue, but new jobs would only add to it. So the worker
       // claims none until the requests that were queued first have been sent.
       if (askAt <= now || (room > 0 && claims.ends.length > 0)) hasBacklog ??= driver.trackBacklog();
-      if (hasBacklog?.() === true) askAt = Math.max(askAt, now + SLICE_MS);
+      if (hasBacklog?.()) askAt = Math.max(askAt, now + SLICE_MS);
       else hasBacklog = undefined;
       // A stopping worker releases its `idle/` or `alone/` key with a request for no jobs, so that others
       // take over.
@@ -369,7 +369,10 @@ export class QueueWorker<Out> {
     this.#cancelGiveUp?.();
     if (!this.isStopping || this.#handling.size > 0) return;
     const { driver } = this.#calls;
-    const timeoutMs = Math.max(AFTER_LAST_ACTIVITY_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
+    // A response of a busy cluster can take seconds, so only a known outage shortens the wait.
+    const timeoutMs = driver.hasService
+      ? AFTER_STOP_MS
+      : Math.max(AFTER_LAST_ACTIVITY_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
     this.#cancelGiveUp = driver.schedule(timeoutMs, () =>
       this.#giveUp.abort(new QuorateError('TIMEOUT', 'the worker stopped before the cluster responded')),
     );

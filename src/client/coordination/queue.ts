@@ -122,9 +122,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * disconnected for `ttlMs`.
    *
    * To shut down, abort `signal`, await this call, and then close the client. Closing the client first fails
-   * the running attempts. If the cluster is unavailable, the worker gives up 5 seconds after the abort or 2
-   * seconds after its last handler or response, whichever is later. Jobs whose results it could not record
-   * may run again.
+   * the running attempts. After its last handler, the worker waits up to 5 seconds for each response. In a
+   * known outage, it gives up 5 seconds after the abort or 2 seconds after its last handler, whichever is
+   * later. Jobs whose results it could not record may run again.
    *
    * @param handler - Processes one job.
    * @param options - The concurrency, the job timeout, and the signal that stops the worker.

@@ -145,7 +145,7 @@ test('a stopping worker records all outcomes, although the responses together ou
   tags: ['long'],
   timeout: 30_000,
 }, async () => {
-  const concurrency = 8 * MAX_JOBS_PER_TAKE;
+  const concurrency = 3 * MAX_JOBS_PER_TAKE;
   await withJobs(concurrency, async (db, store) => {
     const stop = new AbortController();
     const stopped = once(stop.signal, 'abort');
@@ -156,7 +156,7 @@ test('a stopping worker records all outcomes, although the responses together ou
       if (started === concurrency) {
         store.node.script = {
           ...script,
-          write: (...call) => void setTimeout(() => script.write?.(...call), 800),
+          write: (...call) => void setTimeout(() => script.write?.(...call), 2_200),
         };
         stop.abort();
       }
