@@ -7,26 +7,31 @@ import type { Db } from '../../../client/db.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { QueueInvariants } from './queue-invariants.ts';
 
-/** With this limit per connection and syncs this slow, the burst takes at least eight seconds. */
+/** With this limit per connection and this latency, the burst takes at least ten seconds. */
 export const MAX_IN_FLIGHT = 16;
-export const BURST_SYNC_MS = 200;
+export const BURST_LATENCY_MS = 250;
 const BURST_PUTS = 40 * MAX_IN_FLIGHT;
 const QUEUE = 'bursts';
 const JOBS = 24;
 const RUNS_ONCE = 'without a fault, no finished job runs again';
 
+interface Program {
+  readonly db: Db;
+  readonly stop: AbortController;
+}
+
 interface BurstContext {
   readonly invariants: QueueInvariants;
   readonly draws: RandomStream;
-  readonly startProgram: () => { readonly db: Db; readonly stop: AbortController };
+  /** The client that sends the burst, and the one that takes over its queue. */
+  readonly busy: Program;
+  readonly other: Program;
   readonly pause: (ms: number) => Promise<void>;
   readonly eventually: (invariant: string, missing: () => Promise<string | null>) => Promise<void>;
 }
 
 export async function checkStopDuringBurst(context: BurstContext): Promise<void> {
-  const { invariants, draws, startProgram, pause, eventually } = context;
-  const busy = startProgram();
-  const other = startProgram();
+  const { invariants, draws, busy, other, pause, eventually } = context;
   const queue = other.db.queue(QUEUE, { backoffMs: 0 });
   await other.db.txn({ do: Array.from({ length: JOBS }, () => ({ push: queue, value: '' })) });
 
@@ -38,7 +43,7 @@ export async function checkStopDuringBurst(context: BurstContext): Promise<void>
     await pause(draws.pick([1, 300, 600, 2_000]));
     if (draws.chance(50)) await job.done();
   };
-  const work = ({ db, stop }: typeof busy, concurrency: number): Promise<void> =>
+  const work = ({ db, stop }: Program, concurrency: number): Promise<void> =>
     db.queue(QUEUE).work(handle, { concurrency, signal: stop.signal, onError }).catch(onError);
 
   const busyWorker = work(busy, draws.pick([2, 8, 20]));

@@ -9,14 +9,13 @@ import type { EngineDriver } from '../../../client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
-import { HEALTHY_DISK } from '../../disk/index.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { BackupRestorer } from '../faults/backup-restorer.ts';
 import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
-import { BURST_SYNC_MS, checkStopDuringBurst, MAX_IN_FLIGHT } from './bursts.ts';
+import { BURST_LATENCY_MS, checkStopDuringBurst, MAX_IN_FLIGHT } from './bursts.ts';
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_WINDOW_MS, PARKED_QUEUE_NAME, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
@@ -88,12 +87,14 @@ export class QueueRun extends OperatorScenario {
     // The last fault can still cause an election.
     await this.operator.pause(CALL_TIMEOUT_MS);
     await this.settle();
-    const syncMs = { minMs: BURST_SYNC_MS, maxMs: BURST_SYNC_MS };
-    for (const { disk } of this.nodes) disk.setFaults({ ...HEALTHY_DISK, syncMs });
+    const busy = this.#startProgram();
+    const links = this.nodes.map(({ id }) => ({ from: busy.machine.host, to: id }));
+    this.network.conditions.setDistance(links, BURST_LATENCY_MS);
     await checkStopDuringBurst({
       invariants: this.#invariants,
       draws: this.#jobDraws,
-      startProgram: () => this.#startProgram(),
+      busy,
+      other: this.#startProgram(),
       pause: (ms) => this.operator.pause(ms),
       eventually: (invariant, missing) => this.#eventually(invariant, missing),
     });
