@@ -55,7 +55,7 @@ export function rangeBoundBytes(
   throw new QuorateError('KEY_TOO_LARGE', message, { details: { limit, actual: bytes.length } });
 }
 
-function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
+export function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(prefix.length + key.length);
   bytes.set(prefix);
   bytes.set(key, prefix.length);

@@ -1,7 +1,7 @@
 /** `quorate/express-rate-limit`: a store for rate limits that all instances of an application share. */
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
-import { clampTtl, storeNamespace } from '../store-keys.ts';
+import { clampTtl, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
 
 /** The options of a {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
@@ -66,7 +66,9 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async increment(key: string | number): Promise<RateLimitWindow> {
-    const { value, remainingMs } = await this.#counters.increment(String(key), 1, { ttlMs: this.#windowMs });
+    const { value, remainingMs } = await this.#counters.outsideTransaction(() =>
+      this.#counters.increment(storeKey(key), 1, { ttlMs: this.#windowMs }),
+    );
     return toWindow(value, remainingMs);
   }
 
@@ -76,7 +78,7 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async get(key: string | number): Promise<RateLimitWindow | undefined> {
-    const entry = await this.#counters.get(String(key));
+    const entry = await this.#counters.outsideTransaction(() => this.#counters.get(storeKey(key)));
     return entry && toWindow(entry.text(), entry.remainingMs);
   }
 
@@ -87,16 +89,18 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async decrement(key: string | number): Promise<void> {
-    const counter = String(key);
+    const counter = storeKey(key);
     try {
       // The window may have ended since the request was counted, and the next one must not start below zero.
-      await this.#counters.txn({
-        when: [
-          { key: counter, operator: '>', version: 0 },
-          { key: counter, operator: '!=', value: '0' },
-        ],
-        do: [{ increment: counter, by: -1 }],
-      });
+      await this.#counters.outsideTransaction(() =>
+        this.#counters.txn({
+          when: [
+            { key: counter, operator: '>', version: 0 },
+            { key: counter, operator: '!=', value: '0' },
+          ],
+          do: [{ increment: counter, by: -1 }],
+        }),
+      );
     } catch {
       // Older versions of the limiter do not handle a rejection here, so it would crash the process.
     }
@@ -108,12 +112,12 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async resetKey(key: string | number): Promise<void> {
-    await this.#counters.delete(String(key));
+    await deleteKeys(this.#counters, storeKey(key));
   }
 
   /** Ends the current windows of all clients. */
   async resetAll(): Promise<void> {
-    await this.#counters.delete({ prefix: '' });
+    await deleteKeys(this.#counters, { prefix: '' });
   }
 }
 

@@ -2,12 +2,13 @@
  * `quorate/express-session`: a session store. It is a separate entry point because it imports
  * `express-session`.
  */
-import { callbackify } from 'node:util';
+// oxlint-disable typescript/no-misused-promises, promise/no-callback-in-promise -- methods offer both styles
 import { type SessionData, Store } from 'express-session';
 
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
-import { clampTtl, storeNamespace } from '../store-keys.ts';
+import { type NewRecord, readRecord, scanRecords, whenGeneration, writeRecord } from '../records.ts';
+import { deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
 
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -26,11 +27,17 @@ export interface SessionStoreOptions {
   readonly ttlMs?: number | undefined;
 }
 
+/** Receives the error of a {@link SessionStore} call, or `null` and its result. */
+export type SessionCallback<Result = void> = (error: unknown, result?: Result) => void;
+
 const DEFAULT_TTL_MS = 24 * 3_600_000;
+const MAX_TOUCH_ATTEMPTS = 8;
+/** Concurrent requests of a session ask for nearly the same expiry, so one of their writes is enough. */
+const TOUCH_TOLERANCE_MS = 1_000;
 
 /**
- * A store for `express-session`. Each session is one key with a JSON value, and expires with its cookie. A
- * failed call passes its `QuorateError` to the callback.
+ * A store for `express-session` and `@fastify/session`. Each session is one key, and expires with its cookie.
+ * Every method returns a promise, and also accepts a callback.
  *
  * @example
  * ```ts
@@ -56,20 +63,16 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Reads a session.
+   * Returns a session, or `null` if it does not exist or has expired.
    *
    * @param id - The session ID.
-   * @param done - Receives the session, or `null` if it does not exist or has expired.
+   * @param done - Receives the result.
    */
-  override get(id: string, done: (error: unknown, session?: SessionData | null) => void): void {
-    callbackify(async () => {
-      const entry = await this.#sessions.get(id);
-      // An expired key remains readable until the leader has deleted it.
-      if (entry === undefined || entry.remainingMs === 0) return null;
-      // The cookie's `expires` is a string here, which express-session converts to a Date.
-      const session: SessionData = JSON.parse(entry.text());
-      return session;
-    })(done);
+  override get(id: string, done?: SessionCallback<SessionData | null>): Promise<SessionData | null> {
+    return withCallback(done, async () => {
+      const record = await readRecord(this.#sessions, id);
+      return record === undefined ? null : toSession(record);
+    });
   }
 
   /**
@@ -79,64 +82,143 @@ export class SessionStore extends Store {
    * @param session - The session, which is stored as JSON.
    * @param done - Called when the write has committed or failed.
    */
-  override set(id: string, session: SessionData, done?: (error?: unknown) => void): void {
-    this.#write(id, session, (ttlMs) => this.#sessions.put(id, JSON.stringify(session), { ttlMs }), done);
+  override set(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
+    return withCallback(done, async () => {
+      await writeRecord(this.#sessions, this.#toRecord(id, session));
+    });
   }
 
   /**
-   * Extends a session to the expiry of its cookie, without changing its data. A destroyed session stays
-   * destroyed.
+   * Replaces a session, as `@fastify/session` requires. Fails with the code `ENOENT` if the session has
+   * expired, or was destroyed or regenerated.
    *
    * @param id - The session ID.
-   * @param session - The session, whose cookie determines the new TTL.
+   * @param generation - The generation that the stored session must have.
+   * @param session - The session, which is stored as JSON.
    * @param done - Called when the write has committed or failed.
    */
-  override touch(id: string, session: SessionData, done?: (error?: unknown) => void): void {
-    this.#write(id, session, (ttlMs) => this.#sessions.touch(id, { ttlMs }), done);
+  compareAndSet(id: string, generation: string, session: SessionData, done?: SessionCallback): Promise<void> {
+    return withCallback(done, async () => {
+      const record = this.#toRecord(id, session);
+      if (await writeRecord(this.#sessions, record, whenGeneration(id, generation))) return;
+      throw Object.assign(new Error('the session no longer exists'), { code: 'ENOENT' });
+    });
+  }
+
+  /**
+   * Gives a session the expiry of its cookie, without changing its data. Has no effect on a session that was
+   * destroyed or has expired.
+   *
+   * @param id - The session ID.
+   * @param session - The session, whose cookie determines the new expiry.
+   * @param done - Called when the write has committed or failed.
+   */
+  override touch(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
+    return withCallback(done, async () => {
+      const expiresAt = this.#expiryOf(session);
+      // A conflicting write sets an expiry too. Giving up is therefore safe: the result is the same as if
+      // this touch had come just before that write.
+      for (let attempt = 0; attempt < MAX_TOUCH_ATTEMPTS; attempt += 1) {
+        const record = await readRecord(this.#sessions, id);
+        if (record === undefined) return;
+        if (attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS) return;
+        const unchanged = { key: storeKey(id), modRevision: record.modRevision };
+        if (await writeRecord(this.#sessions, { ...record, expiresAt }, [unchanged])) return;
+      }
+    });
   }
 
   /**
    * Deletes a session, if it exists.
    *
    * @param id - The session ID.
-   * @param done - Called when the delete has committed or failed.
+   * @param done - Called when the write has committed or failed.
    */
-  override destroy(id: string, done: (error?: unknown) => void = ignoreResult): void {
-    callbackify(() => this.#sessions.delete(id))(done);
+  override destroy(id: string, done?: SessionCallback): Promise<void> {
+    return withCallback(done, async () => {
+      await deleteKeys(this.#sessions, storeKey(id));
+    });
   }
 
   /**
    * Deletes all sessions.
    *
-   * @param done - Called when the delete has committed or failed.
+   * @param done - Called when the write has committed or failed.
    */
-  override clear(done: (error?: unknown) => void = ignoreResult): void {
-    callbackify(() => this.#sessions.delete({ prefix: '' }))(done);
+  override clear(done?: SessionCallback): Promise<void> {
+    return withCallback(done, async () => {
+      await deleteKeys(this.#sessions, { prefix: '' });
+    });
   }
 
   /**
-   * Counts the sessions, including expired ones that the leader has not deleted yet.
+   * Counts the sessions. It reads all of them to check their expiry.
    *
-   * @param done - Receives the number of sessions.
+   * @param done - Receives the result.
    */
-  override length(done: (error: unknown, count?: number) => void): void {
-    callbackify(() => this.#sessions.count({ prefix: '' }))(done);
+  override length(done?: SessionCallback<number>): Promise<number> {
+    return withCallback(done, async () => (await this.ids()).length);
   }
 
-  /** Runs `write` with the time that the session has left, or deletes the session if it has none. */
-  #write(
+  /**
+   * Returns the IDs of all sessions.
+   *
+   * @param done - Receives the result.
+   */
+  ids(done?: SessionCallback<string[]>): Promise<string[]> {
+    return withCallback(done, () => this.#list(({ name }) => name));
+  }
+
+  /**
+   * Returns all sessions, each with its `id`.
+   *
+   * @param done - Receives the result.
+   */
+  override all(
+    done?: SessionCallback<(SessionData & { id: string })[]>,
+  ): Promise<(SessionData & { id: string })[]> {
+    return withCallback(done, () => this.#list((record) => ({ ...toSession(record), id: record.name })));
+  }
+
+  async #list<Item>(toItem: (record: NewRecord) => Item): Promise<Item[]> {
+    const items: Item[] = [];
+    for await (const record of scanRecords(this.#sessions)) items.push(toItem(record));
+    return items;
+  }
+
+  #toRecord(
     id: string,
-    session: SessionData,
-    write: (ttlMs: number) => Promise<unknown>,
-    done: (error?: unknown) => void = ignoreResult,
-  ): void {
-    callbackify(async () => {
-      // `expires` is a string in a session that the application has read with `get`.
-      const expires = session.cookie?.expires;
-      const remainingMs = expires ? new Date(expires).getTime() - Date.now() : this.#ttlMs;
-      await (remainingMs <= 0 ? this.#sessions.delete(id) : write(clampTtl(remainingMs)));
-    })(done);
+    session: SessionData & { __fastifySessionMetadata?: { generation: string } },
+  ): NewRecord {
+    const generation = session['__fastifySessionMetadata']?.generation ?? id;
+    return { name: id, value: JSON.stringify(session), generation, expiresAt: this.#expiryOf(session) };
+  }
+
+  #expiryOf(session: SessionData | undefined): number {
+    // `expires` is a string in a session that the application has read with `get`.
+    const expires = session?.cookie?.expires;
+    return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
   }
 }
 
-function ignoreResult(): void {}
+function toSession(record: NewRecord): SessionData {
+  // The cookie's `expires` is a string here, which the library converts to a Date.
+  const session: SessionData = JSON.parse(record.value);
+  return session;
+}
+
+/**
+ * Runs `work`, and also passes its outcome to `done`. A rejection always counts as handled, because
+ * `request.session.destroy()` discards the promise, and an outage must not crash the application.
+ */
+function withCallback<Result>(
+  done: SessionCallback<Result> | undefined,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const outcome = work();
+  outcome.then(
+    (result) => done?.(null, result),
+    (error: unknown) => done?.(error),
+  );
+  return outcome;
+}
