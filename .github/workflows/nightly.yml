@@ -27,6 +27,8 @@ jobs:
     env:
       # GitHub shares the runner's engine with the container. Its ports and mounts would be outside of the container.
       DOCKER_HOST: unix:///run/no-engine.sock
+      # Tests the stores and the framework guide with today's releases instead of the pinned ones.
+      QUORATE_LIBRARIES: latest
     steps:
       - uses: actions/checkout@v4
         with:

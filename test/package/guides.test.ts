@@ -24,6 +24,8 @@ const STARTS_NODES = /from 'quorate\/(?:testing|server)'/u;
 
 const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
   const name = path.basename(page.path, '.md');
+  // frameworks.test.ts runs the servers of this page.
+  if (name === 'frameworks') return [];
   const blocks = [...page.text.matchAll(/```ts\n(.*?)```/gsu)].map(([, code = '']) => code);
   return blocks.every((code) => STARTS_NODES.test(code))
     ? blocks.map((code, index) => ({ file: `${name}-${index}.mts`, code, needsCluster: false }))

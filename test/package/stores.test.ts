@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { type InstalledPackage, installBothPackages } from '../support/installed-package.ts';
-import { storeLibraries } from '../support/store-libraries.ts';
+import { oldestPeer, storeLibraries } from '../support/store-libraries.ts';
 import { record } from '../tidy/manifest.ts';
 import { paths, ROOT, readText } from '../tidy/repository.ts';
 
@@ -99,9 +99,7 @@ describe('without the libraries', () => {
 
 describe('with the oldest libraries that the peer ranges allow', { timeout: 120_000 }, () => {
   beforeAll(async () => {
-    const ranges = record((await manifestOf('quorate-client'))['peerDependencies']);
-    const oldest = PEERS.map((peer) => `${peer}@${String(ranges[peer]).replace('>=', '')}`);
-    await installed.run('npm', [...INSTALL, 'express@4.21.2', ...oldest]);
+    await installed.run('npm', [...INSTALL, 'express@4.21.2', ...PEERS.map(oldestPeer)]);
   }, 120_000);
 
   test.for(PACKAGES)('the stores of %s work as ES modules and as CommonJS', expectStoresToWork);

@@ -17,3 +17,20 @@ export function storeLibraries({ withTestTools = false } = {}): readonly string[
     .filter(([name]) => name !== 'quorate')
     .map((library) => library.join('@'));
 }
+
+/** Returns the oldest release that the range of a peer dependency allows, as `NAME@VERSION`. */
+export function oldestPeer(name: string): string {
+  const manifest: { peerDependencies: Record<string, string> } = JSON.parse(
+    readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
+  );
+  return `${name}@${manifest.peerDependencies[name]?.match(/[\d.]+/u)?.[0]}`;
+}
+
+/**
+ * Returns the arguments of `npm install` for the newest known releases. The nightly job sets
+ * QUORATE_LIBRARIES=latest to ask the registry instead. npm then rejects a release outside our peer ranges.
+ */
+export function newestReleases(pinned: readonly string[]): readonly string[] {
+  if (process.env['QUORATE_LIBRARIES'] !== 'latest') return ['--prefer-offline', ...pinned];
+  return pinned.map((library) => library.replace(/[\d.]+$/u, 'latest'));
+}

@@ -145,6 +145,11 @@ const TABLE = {
     programs: [{ program: 'nginx', packages: ['nginx'] }],
     onlyFull: true,
   },
+  redis: {
+    offers: 'Redis, to compare the stores with those that they replace',
+    programs: [{ program: 'redis-server', packages: ['redis-server'] }],
+    onlyFull: true,
+  },
   prometheus: {
     offers: 'the metrics and the alert rules',
     programs: [{ program: 'prometheus', packages: ['prometheus'] }],

@@ -29,7 +29,7 @@ export const TIERS = [
   { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
   { name: 'browser', parent: 'package', timeoutMs: 30 * SECOND, group: 0, parallel: true },
   { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
-  { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium'] },
+  { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium', 'redis'] },
   {
     name: 'cli',
     parent: 'process',
