@@ -106,7 +106,7 @@ export const ERROR_DESCRIPTIONS = {
   TRANSFER_REJECTED:
     'Leadership transfer failed: the target is unreachable, lagging or slow (CLI and HTTP only).',
   TOO_STALE: 'This node cannot guarantee the requested staleness bound; see ageMs.',
-  TIMEOUT: 'The deadline passed before a response arrived.',
+  TIMEOUT: 'The call timed out before a response arrived.',
   UNAVAILABLE: 'No endpoint could be reached.',
   OVERLOADED: 'The node is overloaded or the client queue is full; retry after retryAfterMs.',
   NO_SPACE:
