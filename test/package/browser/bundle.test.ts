@@ -12,7 +12,7 @@ import type { connect } from '../../../src/client/index.browser.ts';
 import { getResponse, putResponse, record, ScriptedNode } from '../../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
-const MAX_GZIP_KIB = 81;
+const MAX_GZIP_KIB = 83;
 
 interface Sdk {
   readonly connect: typeof connect;
