@@ -74,7 +74,9 @@ async function writeCode() {
   await write('dist/licenses.txt', await licensesOf(inputs));
   // esbuild splits only ES modules, so each of them is converted to CommonJS.
   for (const file of files) {
-    const { code } = await transform(await readFile(file, 'utf8'), {
+    // The declarations and the ES modules already have the doc comments. The second pass restores the layout.
+    const withoutComments = await transform(await readFile(file, 'utf8'), { minifyWhitespace: true });
+    const { code } = await transform(withoutComments.code, {
       target: TARGET,
       format: 'cjs',
       platform: 'node',
