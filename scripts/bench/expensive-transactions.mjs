@@ -29,6 +29,18 @@ const LOADS = {
   count: (db) => db.transact(async (tx) => tx.put(`keys/c/${await tx.count({ prefix: 'keys/' })}`, '')),
   'large-value': (db) => compareValues(db, 128, { key: 'large/0' }),
   'large-values': (db) => compareValues(db, 64, { prefix: 'large/' }),
+  // The range is still empty when the comparisons arrive.
+  'late-fill': async (db) => {
+    const prefix = `late/${Math.random()}/`;
+    const puts = Array.from({ length: 10_000 }, (_, at) => ({ put: `${prefix}${at}`, value: '' }));
+    const late = Array.from({ length: 16 }, () => ({ ...COMPARISON, prefix }));
+    await Promise.all([
+      // These keep the other requests in the leader's queue.
+      ...Array.from({ length: 4 }, () => compareValues(db, 128, { key: 'large/0' })),
+      ...Array.from({ length: 80 }, () => db.txn({ do: puts.splice(0, 125) })),
+      ...Array.from({ length: 100 }, () => db.txn({ when: late, do: [{ put: 'own', value: '' }] })),
+    ]);
+  },
 };
 
 const { values: flags, positionals } = parseArgs({
@@ -98,8 +110,10 @@ async function measure(load, clientCount) {
   const isRunning = () => expiryMs === null && performance.now() - begunAt < MAX_EXPIRY_MS;
   /** @type {Record<string, number>} */
   const outcomes = {};
+  // A burst is a pipeline already, and encoding 128 of them would block this process for longer than the TTL.
+  const depth = clientCount === 1 || load === LOADS['late-fill'] ? 1 : PIPELINE_DEPTH;
   const loops = clients.flatMap((db) =>
-    Array.from({ length: clientCount === 1 ? 1 : PIPELINE_DEPTH }, async () => {
+    Array.from({ length: depth }, async () => {
       while (isRunning()) {
         const outcome = await outcomeOf(load(db));
         outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;

@@ -233,10 +233,10 @@ export class StateMachine {
    * Estimates the work of an operation that its encoded size does not show, in keys and at most `max`: the
    * keys of ranges and revoked leases, the jobs of a take, and one key per KiB of stored data that it reads.
    * For a transaction, counts the more expensive branch. Unlike most reads, this method leaves a partly
-   * executed log entry unfinished.
+   * executed log entry unfinished. Each range counts `extraRangeKeys` more keys than it has now.
    */
-  estimateKeyCount(operation: Operation, max: number): number {
-    return estimateKeyCount(this.#state, operation, max);
+  estimateKeyCount(operation: Operation, max: number, extraRangeKeys = 0): number {
+    return estimateKeyCount(this.#state, operation, max, extraRangeKeys);
   }
 
   /**

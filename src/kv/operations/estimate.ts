@@ -24,28 +24,33 @@ const MIN_PAYLOAD_KEYS = 32;
 /** Moving a job deletes one key and creates another. */
 const KEYS_PER_JOB = 2;
 /**
- * The least that the comparison of a range, or of one value, counts. Writes that are not applied yet may fill
- * the range or enlarge the value, so the leader must not append any number of such comparisons at once.
+ * The least that the comparison of a value counts. A write that is not applied yet may enlarge the value, so
+ * the leader must not append any number of such comparisons at once.
  */
-const MIN_RANGE_KEYS = 32;
 const MIN_VALUE_KEYS = 8;
 
-export function estimateKeyCount(state: KvState, operation: Operation, max: number): number {
+export function estimateKeyCount(
+  state: KvState,
+  operation: Operation,
+  max: number,
+  extraRangeKeys: number,
+): number {
   const { meter } = state;
   const { records, leases } = state.tables;
   const untilUs = meter.workUs + MAX_ESTIMATE_US;
   const ofTarget = (target: KeyRange): number => {
     if (target.end !== null) {
-      return meter.workUs < untilUs && records.order.isSorted ? records.count(toLatin1Range(target)) : max;
+      const canCount = meter.workUs < untilUs && records.order.isSorted;
+      return canCount ? records.count(toLatin1Range(target)) + extraRangeKeys : max;
     }
     const row = records.find(keyToLatin1(target.start));
     return row === undefined ? 0 : Math.floor(records.valueBytes(row) / READ_BYTES_PER_KEY);
   };
   const ofCompare = ({ target, operand: { type } }: Compare): number => {
     if (type === 'count') return 0;
+    if (type !== 'value') return ofTarget(target);
     // The number of keys in a range does not show how large their values are.
-    if (target.end !== null) return type === 'value' ? max : Math.max(MIN_RANGE_KEYS, ofTarget(target));
-    return Math.max(type === 'value' ? MIN_VALUE_KEYS : 0, ofTarget(target));
+    return target.end === null ? Math.max(MIN_VALUE_KEYS, ofTarget(target)) : max;
   };
   const ofStep = (step: Operation | TxnStep): number => {
     if (step.type === 'txn') {

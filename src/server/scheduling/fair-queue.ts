@@ -21,6 +21,11 @@ export interface FairQueueOptions<T> {
   readonly ownerOf: (item: T) => unknown;
   readonly bytesOf: (item: T) => number;
   /**
+   * Called when an item is taken in a round-robin turn. It may change the item's size.
+   * The new size counts toward the byte limit of `take`.
+   */
+  readonly onDequeued?: (item: T) => void;
+  /**
    * Whether the item has priority: it ignores the byte limit of `take`, and waits only for earlier items of
    * its owner. The result must not change while the item is queued.
    */
@@ -229,7 +234,8 @@ export class FairQueue<T> {
         const isLate = leftBytes <= 0 || bytes > queue.creditBytes || mustWait(item);
         if (isLate && (before === undefined || !staysWith(item, before))) break;
         queue.creditBytes -= bytes;
-        leftBytes -= bytes;
+        this.#options.onDequeued?.(item);
+        leftBytes -= bytesOf(item);
         taken.push(item);
       }
       count += 1;

@@ -7,9 +7,11 @@
  * principal, whose next long write waits equally long (`Scheduler.chargeBlocking`).
  *
  * Many shorter writes add up to the same delay, so the leader also limits the estimated work of all unapplied
- * entries.
+ * entries. Earlier writes may fill a range before a write reads it. So a queued write is estimated again when
+ * it leaves the queue, and each estimate allows for the keys that unapplied writes may create.
  */
 import type { Millis } from '../../../base/clock.ts';
+import { sumBy } from '../../../base/sum.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -46,6 +48,18 @@ const MAX_COUNTED_KEYS = 4_096;
 const MAX_SHORT_WRITE_KEYS = 64;
 /** Expensive writes lose their priority while the estimated work ahead of them exceeds this many keys. */
 const MAX_PRIORITY_KEYS = 1_024;
+/** About the encoded size of a transaction's smallest put. */
+const MIN_PUT_BYTES = 16;
+/**
+ * Each range is assumed to get one in this many of the keys that unapplied writes may create. If it gets all
+ * of them, the unapplied entries compare 64 × 4,096 keys, which is about the limit of one transaction.
+ */
+const NEW_KEYS_PER_RANGE_KEY = 64;
+
+/** Returns about how many keys the write can create at most, without decoding it. */
+function maxNewKeys({ operation }: EncodedRequest): number {
+  return peekOperationType(operation) === 'txn' ? operation.length / MIN_PUT_BYTES : 1;
+}
 
 export function proposalCostBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
   return maxEncodedRequestBytes(encoded) + BYTES_PER_KEY * keys;
@@ -60,11 +74,14 @@ function isLongWrite({ mayTakeLong, keys }: Proposal): boolean {
 export function estimateRequestKeyCount(
   machine: StateMachine,
   { operation, session, sequence }: EncodedRequest,
+  extraRangeKeys = 0,
 ): number {
   const replayKeys = session === 0n ? 0 : machine.estimateReplayKeyCount(session, sequence);
   const decoded =
     isBlindPut(operation) || isRenewal(operation) ? null : decodeOperationWithAck(operation, NO_SIZE_LIMITS);
-  const keys = decoded?.ok ? machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS) : 0;
+  const keys = decoded?.ok
+    ? machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS, extraRangeKeys)
+    : 0;
   return Math.min(replayKeys + keys, MAX_COUNTED_KEYS);
 }
 
@@ -98,6 +115,7 @@ interface UnappliedEntry {
   readonly term: Term;
   readonly index: LogIndex;
   readonly keys: number;
+  readonly newKeys: number;
   /** The principal of the entry's long write; undefined if it has none. */
   readonly longWriter: Principal | undefined;
   /** When the state machine began to apply the entry. */
@@ -108,13 +126,15 @@ export class LongWrites {
   readonly #scheduler: Scheduler;
   readonly #machine: StateMachine;
   readonly #view: LeaderView;
-  /** The entries with estimated work that this leader has appended but not applied. */
+  /** The entries that this leader has appended but not applied. */
   #unapplied: UnappliedEntry[] = [];
   /**
    * The estimated work ahead of a new write, in keys: that of `#unapplied` at the last call of `budgetBytes`,
    * plus that of the writes that have arrived since.
    */
   #pendingKeys = 0;
+  /** The keys that the writes ahead of a new or dequeued write may create (`maxNewKeys`). */
+  #newKeys = 0;
 
   constructor(machine: StateMachine, view: LeaderView, scheduler: Scheduler) {
     this.#scheduler = scheduler;
@@ -125,7 +145,8 @@ export class LongWrites {
   /** Estimates the cost of a write, and decides its priority. */
   toProposal(origin: ProposalOrigin, encoded: EncodedRequest): Proposal {
     const mayTakeLong = mayAffectManyKeys(encoded.operation);
-    const keys = estimateRequestKeyCount(this.#machine, encoded);
+    const keys = this.#estimate(encoded);
+    this.#newKeys += maxNewKeys(encoded);
     this.#pendingKeys += keys;
     const isCheap = keys === 0 && !mayTakeLong;
     const fitsLimit = keys <= MAX_SHORT_WRITE_KEYS && this.#pendingKeys <= MAX_PRIORITY_KEYS;
@@ -133,33 +154,39 @@ export class LongWrites {
     return { origin, encoded, mayTakeLong, keys, hasPriority };
   }
 
-  /**
-   * Returns the cost of a queued write. A lease revocation is estimated again, because its lease may have
-   * gained keys while it waited: each job that a queue worker takes adds a key to the worker's lease.
-   */
-  costBytes(proposal: Proposal): number {
-    if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke') {
-      proposal.keys = estimateRequestKeyCount(this.#machine, proposal.encoded);
-    }
-    return proposalCostBytes(proposal);
+  #estimate(encoded: EncodedRequest): number {
+    return estimateRequestKeyCount(this.#machine, encoded, Math.ceil(this.#newKeys / NEW_KEYS_PER_RANGE_KEY));
+  }
+
+  /** Estimates a write again, because its ranges, values or lease may have grown while it was queued. */
+  onDequeued(proposal: Proposal): void {
+    proposal.keys = this.#estimate(proposal.encoded);
+    this.#newKeys += maxNewKeys(proposal.encoded);
   }
 
   recordAppended(proposals: readonly Proposal[], term: Term, index: LogIndex): void {
-    const keys = proposals.reduce((sum, proposal) => sum + proposal.keys, 0);
-    if (keys > 0) {
-      this.#unapplied.push({ term, index, keys, longWriter: proposals.find(isLongWrite)?.encoded.principal });
-    }
+    this.#unapplied.push({
+      term,
+      index,
+      keys: sumBy(proposals, ({ keys }) => keys),
+      newKeys: sumBy(proposals, ({ encoded }) => maxNewKeys(encoded)),
+      longWriter: proposals.find(isLongWrite)?.encoded.principal,
+    });
   }
 
   /** Whether the write is long, and its principal is still in debt for an earlier long write or read. */
-  readonly mustWait = (proposal: Proposal): boolean =>
-    isLongWrite(proposal) && this.#scheduler.isInDebt(proposal.encoded.principal);
+  readonly mustWait = (proposal: Proposal): boolean => {
+    if (!this.#scheduler.isInDebt(proposal.encoded.principal)) return false;
+    if (proposal.mayTakeLong && !isLongWrite(proposal)) proposal.keys = this.#estimate(proposal.encoded);
+    return isLongWrite(proposal);
+  };
 
   /**
    * Forgets the applied entries, and charges their long writes. Also forgets entries of an earlier term,
-   * because they may have been overwritten. Called in every turn.
+   * because they may have been overwritten. Called at least once in every turn, and after each append.
    */
   settleApplied(now: Millis): void {
+    this.#newKeys = 0;
     if (this.#unapplied.length === 0) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     const finishedIndex = isUnfinished ? appliedIndex - 1 : appliedIndex;
@@ -171,11 +198,12 @@ export class LongWrites {
     this.#unapplied = this.#unapplied.filter(
       ({ term, index }) => term === this.#view.term && index > finishedIndex,
     );
+    this.#newKeys = sumBy(this.#unapplied, ({ newKeys }) => newKeys);
   }
 
   /** Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write. */
   budgetBytes(roomBytes: number): number {
-    this.#pendingKeys = this.#unapplied.reduce((sum, { keys }) => sum + keys, 0);
+    this.#pendingKeys = sumBy(this.#unapplied, ({ keys }) => keys);
     if (this.#machine.isUnfinished || this.#unapplied.some(({ longWriter }) => longWriter !== undefined)) {
       return 0;
     }

@@ -34,7 +34,7 @@ import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { AppendedWrites } from './appended-writes.ts';
-import { LongWrites, mayAffectManyKeys } from './long-writes.ts';
+import { LongWrites, mayAffectManyKeys, proposalCostBytes } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 import { RenewalBatcher } from './renewal-batcher.ts';
 import type { WritePathOptions, WriteResponses } from './write-batches.ts';
@@ -68,7 +68,8 @@ export class WritePath {
     principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
     weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
     ownerOf: batches.senderOf,
-    bytesOf: (proposal) => this.#longWrites.costBytes(proposal),
+    bytesOf: proposalCostBytes,
+    onDequeued: (proposal) => this.#longWrites.onDequeued(proposal),
     hasPriority: ({ hasPriority }) => hasPriority,
     isObsolete: ({ origin }) => origin.type === 'client' && origin.request.settled,
     staysWith: batches.areInSameBatch,

@@ -274,14 +274,42 @@ const compareValue = {
 } as const;
 
 test.each([
-  { what: 'an empty range', comparison: compare },
-  { what: 'a missing value', comparison: compareValue },
-])('comparisons of $what, which may still grow, are not all appended at once', ({ comparison }) => {
+  { fill: 'are not applied yet', isQueued: false, comparisons: 16, maxAppended: 25 },
+  { fill: 'overtake them in the queue', isQueued: true, comparisons: 1, maxAppended: 5 },
+])('few range comparisons are appended at once if the puts that fill the range $fill', (row) => {
+  const fixture = filled(['a'], 2 * KEYS);
+  const commit = (): void => {
+    fixture.settle(620);
+    fixture.acknowledge(fixture.lastSent, 620);
+    for (let turn = 0; turn < 50_000 && fixture.settle(620) <= 620; turn += 1);
+  };
+  const sendPuts = (): void => {
+    for (let id = 1; id <= 1_000; id += 1) fixture.receiveFromClient(write(id, put(`b${id}`, '')), 620, 2);
+  };
+  const noChange = txn({ ...under(''), target: one('absent') });
+  if (row.isQueued) {
+    // Each of these writes uses up the budget of a commit.
+    const long = { ...noChange, when: [{ ...compareValue, target: between('l', 'm') }] };
+    for (const id of [1_001, 1_002]) fixture.receiveFromClient(write(id, long), 620);
+  } else {
+    sendPuts();
+    fixture.settle(620);
+  }
+  const when = Array.from({ length: row.comparisons }, () => ({ ...compare, target: between('b', 'c') }));
+  for (let id = 2_001; id <= 2_040; id += 1) fixture.receiveFromClient(write(id, { ...noChange, when }), 620);
+  if (row.isQueued) sendPuts();
+  const compared = () => fixture.responses().filter((response) => 'id' in response && response.id > 2_000);
+  for (let commits = 0; commits < 5 && compared().length === 0; commits += 1) commit();
+  expect(compared().length).toBeGreaterThan(0);
+  expect(compared().length).toBeLessThanOrEqual(row.maxAppended);
+});
+
+test('comparisons of a missing value, which may still grow, are not all appended at once', () => {
   const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   fixture.becomeLeader(600);
   const operation = {
     ...txn({ ...under(''), target: one('absent') }),
-    when: Array.from({ length: 128 }, () => comparison),
+    when: Array.from({ length: 128 }, () => compareValue),
   };
   for (let id = 1; id <= 8; id += 1) fixture.receiveFromClient(write(id, operation), 620);
   fixture.settle(620);
