@@ -42,8 +42,8 @@ import { GracefulShutdown } from './graceful-shutdown.ts';
 import { AccessReconciler } from './leader/access-reconciler.ts';
 import { AutoCompactor } from './leader/auto-compactor.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
-import { Expirer, MAX_LEASE_EXPIRY_ITEMS } from './leader/expirer.ts';
-import { FleetGrace, MIN_FLEET_SIZE } from './leader/fleet-grace.ts';
+import { Expirer } from './leader/expirer.ts';
+import { FleetGrace } from './leader/fleet-grace.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
 import { TransferRequests } from './leader/transfer-requests.ts';
@@ -118,7 +118,7 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
-    this.#grace = new FleetGrace((timeMs) => this.#countClients(timeMs), now);
+    this.#grace = new FleetGrace(() => this.#countClients(), now);
     this.#outages = new OutageTracker(
       {
         raft,
@@ -435,14 +435,12 @@ export class NodeLoop {
 
   /**
    * Estimates how many clients need to renew leases. The connections omit disconnected clients. The sessions
-   * include them, because each SDK client that writes has one. A disconnected etcd client has neither, but
-   * leaves an overdue lease.
+   * include them, because each SDK client that writes has one. An etcd client of another node has neither, and
+   * shows only through its lease.
    */
-  #countClients(clusterTimeMs: Millis): number {
-    const machine = this.#machine;
-    if (machine.leaseCount === 0) return 0;
-    const count = Math.max(machine.sessionCount, this.clients.writerCount);
-    return count >= MIN_FLEET_SIZE ? count : machine.leasesDue(clusterTimeMs, MAX_LEASE_EXPIRY_ITEMS).length;
+  #countClients(): number {
+    const { leaseCount, sessionCount } = this.#machine;
+    return leaseCount === 0 ? 0 : Math.max(leaseCount, sessionCount, this.clients.writerCount);
   }
 
   /**

@@ -34,7 +34,7 @@ export const EXPIRY_CHECK_INTERVAL_MS = 50;
  * costs a commit, which is slow on a busy disk. For example, 20,000 leases with one key each need five
  * entries. A client's write waits for at most one such entry (writes/write-batches.ts).
  */
-export const MAX_LEASE_EXPIRY_ITEMS = 8_192;
+const MAX_LEASE_EXPIRY_ITEMS = 8_192;
 /** Limits the keys that one entry expires by their own deadlines, for the same reasons. */
 export const MAX_KEYS_PER_EXPIRY = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;

@@ -20,7 +20,7 @@ export const MIN_FLEET_SIZE = 32;
 /**
  * The longest that grace periods delay an expiry. It counts from the replicated deadline, so it holds for any
  * sequence of leaders and clients. In a rolling restart with 2,000 TLS clients on two cores, live leases
- * were up to 74 s overdue, and a maximum of 60 s deleted 487 of them.
+ * were up to 80 s overdue, and a maximum of 60 s deleted 487 of them.
  */
 export const MAX_OVERDUE_MS = 120_000;
 /**
@@ -38,7 +38,7 @@ export const MAX_GRACE_MS = 17_000;
 export const RECONNECT_WINDOW_MS = 300_000;
 
 export class FleetGrace {
-  readonly #countClients: (clusterTimeMs: Millis) => number;
+  readonly #countClients: () => number;
   /** The cluster time at which the grace period ends. */
   #untilMs: Millis = 0;
   /** True from an event that starts a grace period until `startIfRequested` has counted the clients. */
@@ -52,7 +52,7 @@ export class FleetGrace {
    * `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to
    * protect.
    */
-  constructor(countClients: (clusterTimeMs: Millis) => number, now: Millis) {
+  constructor(countClients: () => number, now: Millis) {
     this.#countClients = countClients;
     this.#restartSeenAt = now;
   }
@@ -70,7 +70,7 @@ export class FleetGrace {
   startIfRequested(clusterTimeMs: Millis): void {
     if (!this.#isRequested) return;
     this.#isRequested = false;
-    const clientCount = this.#countClients(clusterTimeMs);
+    const clientCount = this.#countClients();
     if (clientCount < MIN_FLEET_SIZE) return;
     const graceMs = Math.min(BASE_GRACE_MS + clientCount * GRACE_PER_CLIENT_MS, MAX_GRACE_MS);
     this.#untilMs = Math.max(this.#untilMs, clusterTimeMs + graceMs);

@@ -123,14 +123,14 @@ describe('after the loss of a node', () => {
     expect(leader.meters.clusterTimePausedMs).toBe(100_000 - 600);
   });
 
-  test('a second loss starts a full grace period, even if only overdue leases remain of the fleet', () => {
+  test('a second loss starts a full grace period, even if the fleet is disconnected and one lease is overdue', () => {
     const leader = new Leader();
-    for (let id = 2n; id <= 50n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: TTL_MS });
+    for (let id = 2n; id <= 50n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: 60_000 });
     leader.losePeer();
     leader.runFor(7_000);
     leader.loop.clients.onAllClosed();
     leader.losePeer();
-    expect(leader.runUntilExpiry()).toBe(7_150);
+    expect(leader.runUntil(() => leader.machine.leaseCount < 50)).toBe(7_150);
   });
 });
 
