@@ -8,7 +8,7 @@ import { COMPACT, DELETE, PUT, RANGE, RANGE_STREAM, TXN } from '../support/etcd/
 import { keys, ops, put } from './support/requests.ts';
 
 const OPTIONS = [
-  ...[0, -1, 1, 10, 23, 24, 25].map((limit) => ({ limit })),
+  ...[0, -1, 1, 10, 20, 23, 24, 25].map((limit) => ({ limit })),
   ...[-1, 1, 2, 99].map((revision) => ({ revision })),
   { keys_only: true },
   { count_only: true, limit: 1 },
@@ -22,10 +22,12 @@ async function fill(connection: EtcdConnection): Promise<void> {
   await connection.call(TXN, { success: ops.puts(25, 'k') });
   await connection.call(PUT, put('k001', 'changed'));
   await connection.call(DELETE, keys('k002'));
+  // At revision 2, the pages of these keys are empty.
+  await connection.call(TXN, { success: ops.puts(25, 'm') });
   await connection.call(COMPACT, { revision: 2 });
 }
 
-/** Returns the merged responses of a stream. Calls `onFirst` when the first has arrived. */
+/** Checks each response of a stream, and returns them merged. Calls `onFirst` when the first has arrived. */
 async function merged(
   connection: EtcdConnection,
   request: PartialMessage<RangeRequest>,
@@ -41,6 +43,9 @@ async function merged(
   const status = await stream.status;
   if (status.code !== 0) throw new Rejection(status);
   expect(parts.findIndex(({ header }) => header !== undefined)).toBe(parts.length - 1);
+  for (const part of parts.slice(0, -1)) expect(part).toMatchObject({ more: false, count: 0 });
+  // Kubernetes does not read a message that follows the last record.
+  if (parts.length > 1) expect(parts.map(({ kvs }) => kvs.length)).not.toContain(0);
   return { ...parts.at(-1), kvs: parts.flatMap(({ kvs }) => kvs) };
 }
 
@@ -55,7 +60,7 @@ async function outcomeOf(call: Promise<PartialMessage<RangeResponse>>): Promise<
   }
 }
 
-test('the merged responses of RangeStream equal the response of Range', async () => {
+test('RangeStream returns what Range does, with the header in the last message that has records', async () => {
   await using cluster = await startCluster({ nodes: 1, args: ['--max-page-records', '10'] });
   using connection = new EtcdConnection((await cluster.leader()).client);
   await fill(connection);

@@ -9,7 +9,7 @@ import { writeFile } from 'node:fs/promises';
 import { beforeAll, expect, test } from 'vitest';
 
 import { milliseconds, report } from '../../support/report.ts';
-import type { ApiObject } from './support/api.ts';
+import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, programOf } from './support/control-plane.ts';
 import { networkOfFile } from './support/network.ts';
 import { Store } from './support/store.ts';
@@ -20,6 +20,10 @@ const KIB = 1_024;
 interface Secret extends ApiObject {
   readonly data: { readonly value: string };
 }
+
+type Page = ApiList & {
+  readonly metadata: { readonly continue?: string; readonly remainingItemCount?: number };
+};
 
 const network = networkOfFile();
 let store: Store;
@@ -78,6 +82,28 @@ test('the API server starts again with 150 Secrets of 900 KiB, which it reads in
   expect(cached.data.value === data.value).toBe(true);
   const rows = await plane.kubectl(['get', 'secrets', '--no-headers']);
   expect(rows.match(/^large-/gmu)).toHaveLength(150);
+});
+
+test('the pages of a list from the store show one version, while objects are deleted', async () => {
+  // Without its cache, the API server reads every page from the store; from 1.37 on, with `RangeStream`.
+  await plane.stopApiServer();
+  await plane.startApiServer(store, { 'watch-cache': false });
+  const maps = '/api/v1/namespaces/default/configmaps';
+  for (const name of 'abcde') await plane.api.create(maps, { metadata: { name } });
+
+  const first = await plane.api.get<Page>(`${maps}?limit=2`);
+  await plane.api.delete(`${maps}/d`);
+  const second = await plane.api.get<Page>(`${maps}?limit=2&continue=${first.metadata.continue}`);
+  const third = await plane.api.get<Page>(`${maps}?limit=2&continue=${second.metadata.continue}`);
+
+  const pages = [first, second, third];
+  expect(pages.map(({ items }) => items.map(({ metadata }) => metadata.name).join(''))).toEqual([
+    'ab',
+    'cd',
+    'e',
+  ]);
+  expect(pages.map(({ metadata }) => metadata.remainingItemCount)).toEqual([3, 1, undefined]);
+  expect(new Set(pages.map(({ metadata }) => metadata.resourceVersion)).size).toBe(1);
 });
 
 function secret(name: string, bytes: number) {

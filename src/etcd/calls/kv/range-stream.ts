@@ -1,8 +1,9 @@
 /**
  * Implements `KV.RangeStream` of etcd 3.7. Merged, its responses equal the response of `KV.Range`. Each has
- * one page of records, and the last has the header, `more` and `count`. A page is read when the client has
- * taken the one before.
+ * one page of records. The last page also has the header, `more` and `count`, because Kubernetes stops
+ * reading when it has as many records as it requested.
  */
+import type { KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../../contract/etcd-errors.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
@@ -10,7 +11,7 @@ import { toList } from '../../protobuf/streamed.ts';
 import type { RangeRequest, RangeResponse, RangeStreamResponse } from '../../schema/kv.ts';
 import { toKeyRange, toKeyValue } from './key-ranges.ts';
 import { hasRevisionFilter, readRange, validateRange } from './range.ts';
-import { ResponseMemory } from './response-memory.ts';
+import { estimateRecordMemory, ResponseMemory } from './response-memory.ts';
 import { RevisionReader } from './revision-reader.ts';
 
 export async function streamRange(
@@ -50,12 +51,18 @@ async function* readParts(
   const reader = new RevisionReader(call, { at: request.revision, isSerializable: request.serializable });
   const maxRecords = request.limit > 0 ? request.limit : Infinity;
   const options = { maxRecords, reverse: false, keysOnly: request.keys_only, filter: undefined };
-  const records = new ResponseMemory(call).stream(() => reader.pages(keys, options), toKeyValue);
-  let sent = 0;
-  for await (const kvs of records.pages()) {
-    if (kvs.length > 0) yield { kvs };
-    sent += kvs.length;
+  // A page is held back until it is known whether records follow. It must not count as an unsent response,
+  // because the node would then wait for the client instead of serving the next read.
+  const memory = new ResponseMemory(call);
+  let held: readonly KvRecord[] = [];
+  let found = 0;
+  for await (const page of reader.pages(keys, options)) {
+    if (page.length === 0) continue;
+    memory.add(estimateRecordMemory(page) - estimateRecordMemory(held));
+    if (found > 0) yield { kvs: held.map(toKeyValue) };
+    held = page;
+    found += page.length;
   }
-  const count = sent < maxRecords ? sent : await reader.count(keys);
-  yield { header: responseHeader(call, reader), more: count > sent, count };
+  const count = found < maxRecords ? found : await reader.count(keys);
+  yield { header: responseHeader(call, reader), kvs: held.map(toKeyValue), more: count > found, count };
 }
