@@ -22,6 +22,10 @@ test('the status has the fields of etcd 3.6, and the metrics have the member ID 
     .toEqual(['etcd_mvcc_put_total 3', 'etcd_debugging_mvcc_watcher_total 1']);
   const status = await connection.call(STATUS, {});
   expect(metrics).toContain(`\netcd_server_id{server_id="${status.header?.member_id.toString(16)}"} 1\n`);
-  expect(status).toMatchObject({ storageVersion: '3.5.0', downgradeInfo: { enabled: false } });
+  expect(status).toMatchObject({
+    version: '3.6.14',
+    storageVersion: '3.6.0',
+    downgradeInfo: { enabled: false },
+  });
   expect(status.dbSizeQuota).toBeGreaterThan(status.dbSize);
 });
