@@ -18,7 +18,11 @@ import type { Principal } from '../kv/contract/principal.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import { ActiveCall } from './active-call.ts';
 import { CallCounter, type CallCounterDeps } from './call-counter.ts';
-import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
+import {
+  ANONYMOUS_GATEWAY_PATHS,
+  ANONYMOUS_GRPC_PATHS,
+  HEALTH_WATCH_PATH,
+} from './contract/anonymous-paths.ts';
 import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
@@ -204,7 +208,8 @@ export class EtcdAdapter {
     // A few bytes of compressed headers can stand for hundreds of kilobytes.
     if (headerBytes > MAX_HEADER_BYTES || served.socket.destroyed) return void served.socket.destroy();
     this.#counter.countGrpcCall(stream, headers);
-    void served.connection.runCall(stream, headerBytes, (meter) =>
+    const staysOpen = headers[':path'] === HEALTH_WATCH_PATH;
+    void served.connection.runCall(stream, { headerBytes, staysOpen }, (meter) =>
       this.#dispatchGrpcCall(stream, headers, meter, served),
     );
   }
@@ -228,6 +233,11 @@ export class EtcdAdapter {
     }
     if (isFromWebPage(headers)) {
       return finishCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
+    }
+    const { 'grpc-encoding': encoding = 'identity' } = headers;
+    if (encoding !== 'identity' && encoding !== 'gzip') {
+      const message = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
+      return finishCall(stream, new EtcdError(GRPC.UNIMPLEMENTED, message));
     }
     const method = METHODS_BY_GRPC_PATH.get(path);
     if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path)) {

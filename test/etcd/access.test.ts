@@ -131,6 +131,8 @@ test('actions on the cluster need their permission, and are in the audit log', a
 
 test('calls without a token and failed logins are rejected, counted and in the audit log', async () => {
   expect(await node.call(null, 'grpc.health.v1.Health/Check')).toBe('OK');
+  expect(await node.call(null, 'Auth/AuthStatus')).toBe('OK');
+  expect((await node.http(null, '/v3/auth/status', {})).text).toContain('"enabled":true');
   expect(await node.call(null, 'Auth/Authenticate', { 1: 'app', 2: tokenOf('app') })).toBe('OK');
   expect(await node.call(null, 'Cluster/MemberList')).toBe('etcdserver: user name is empty');
   expect(await node.http(null, '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 400 });

@@ -241,7 +241,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask(sender, rpc.MOVE_LEADER, { targetID: 9n });
     await both.ask(sender, rpc.HEALTH, {});
 
-    await both.ask(sender, rpc.AUTH_STATUS, {});
+    // etcd requires the role root before 3.7.
+    const [, status] = await both.askWithoutComparing(sender, rpc.AUTH_STATUS, {});
+    expect(status).toMatchObject({ enabled: true });
     await both.ask(sender, rpc.AUTH_ENABLE, {});
     await both.ask(sender, rpc.AUTH_DISABLE, {});
     await both.ask(sender, rpc.AUTHENTICATE, { name: 'all', password: 'all' });

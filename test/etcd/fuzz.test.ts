@@ -37,9 +37,10 @@ test('requests of every method with extreme values get the responses of etcd', {
     if ('FUZZ_CALLS' in process.env) process.stdout.write(`${lines.join('\n')}\n`);
   }
   expect(fuzzer.differences.slice(0, 5)).toEqual([]);
-  // etcd 3.5 lacks this method; range-stream.test.ts compares it.
+  // range-stream.test.ts and streams.test.ts cover these methods.
   expect([...METHODS_BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([
     '/etcdserverpb.KV/RangeStream',
+    '/grpc.health.v1.Health/Watch',
   ]);
 });
 

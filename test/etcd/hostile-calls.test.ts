@@ -92,6 +92,7 @@ describe('on a node with TLS', () => {
   test('calls that stall end at their deadline, but a silent stream stays open', async () => {
     const anonymous = node.open(null, 'Auth/Authenticate', node.connect());
     const unread = node.open(null, 'grpc.health.v1.Health/Check', node.connect({ initialWindowSize: 0 }));
+    const health = node.open(null, 'grpc.health.v1.Health/Watch', node.connect()).send({});
     const silent = node.open('ops', 'Watch/Watch');
     const unary = node.open('ops', 'KV/Put');
     const partial = node.open('ops', 'Watch/Watch');
@@ -99,6 +100,8 @@ describe('on a node with TLS', () => {
     partial.stream.write(Buffer.of(0, 0, 0, 0, 9, 1));
     for (const call of [unary, partial]) expect(await call.status).toBe('etcdserver: request timed out');
     await Promise.all([anonymous, unread, unary, partial].map((call) => call.closed));
+    expect(health.stream.closed).toBe(false);
+    await health.receives('\u0008\u0001');
     await silent.send({ 1: { 1: 'watched' } }).receives('\u0018\u0001');
   });
 });

@@ -51,13 +51,17 @@ export async function authenticate(
   return { header: headerOf(call), token };
 }
 
+/**
+ * Needs no login, as in etcd 3.7. A client without one gets this node's own state, so that it cannot cause
+ * work for the leader.
+ */
 export async function authStatus(
   _: unknown,
   call: CallContext,
 ): AsyncResponse<typeof schema.AuthStatusResponse> {
-  const { header, state } = await readAccess(call);
-  requireAdmin(call);
-  return { header, enabled: state.rules.isEnabled, authRevision: state.revision };
+  const state = call.isAnonymous ? call.actions().localAccess() : (await readAccess(call)).state;
+  if (state === null) throw etcdError('noLeader');
+  return { header: headerOf(call), enabled: state.rules.isEnabled, authRevision: state.revision };
 }
 
 export async function enableAuth(_: unknown, call: CallContext): Changed {

@@ -59,14 +59,14 @@ export async function revokeLease(
 }
 
 /**
- * Maximum number of concurrent renewals in one keep-alive stream. Renewals run concurrently so that a slow
- * one does not delay the others.
+ * Maximum number of concurrent renewals in one keep-alive stream. Renewals run concurrently so that they
+ * can share a commit.
  */
 const MAX_RENEWALS = 256;
 
 /**
- * Renews a lease for each request in the stream. If a renewal fails, the stream fails, and the client opens a
- * new one.
+ * Renews a lease for each request in the stream, and responds in the order of the requests, as etcd does. If
+ * a renewal fails, the stream fails, and the client opens a new one.
  */
 export async function keepAlive(
   requests: AsyncIterable<MessageOf<typeof schema.LeaseKeepAliveRequest>>,
@@ -74,27 +74,34 @@ export async function keepAlive(
   call: CallContext,
 ): Promise<void> {
   const failure = new StreamFailure();
-  const open = new Set<Promise<void>>();
-  let isFirst = true;
+  /** Resolves when all responses so far have been written. Null until the first request. */
+  let written: Promise<void> | null = null;
+  /** Settles when all renewals so far have, so that no response overtakes an earlier one. */
+  let renewed: Promise<unknown> | null = null;
+  let pending = 0;
   const renew = async (request: MessageOf<typeof schema.LeaseKeepAliveRequest>): Promise<void> => {
+    const previous = written;
     const release = call.link.reserveRequestBytes(PENDING_MESSAGE_OVERHEAD_BYTES);
+    pending += 1;
     // The first renewal may be a single call, whose caller waits for it before it renews its next lease.
-    const isUrgent = isFirst;
-    isFirst = false;
+    const renewal = renewLease(request, call, { isUrgent: previous === null });
+    const inOrder = Promise.all([renewal, renewed]).then(([response]) => response);
+    renewed = inOrder;
     try {
-      await send(await renewLease(request, call, { isUrgent }));
+      await send(await inOrder);
     } catch (error) {
+      await Promise.allSettled([previous, renewal]);
       failure.fail(error);
     }
+    pending -= 1;
     release();
   };
   const receive = async (): Promise<void> => {
     for await (const request of requests) {
-      const renewal = renew(request).finally(() => open.delete(renewal));
-      open.add(renewal);
-      if (open.size >= MAX_RENEWALS) await Promise.race(open);
+      written = renew(request);
+      if (pending >= MAX_RENEWALS) await written;
     }
-    await Promise.all(open);
+    await written;
   };
   await Promise.race([receive(), failure.promise]);
 }

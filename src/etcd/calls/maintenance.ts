@@ -16,6 +16,8 @@ const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, fil
 /** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
+const SHA256_BYTES = 32;
+
 /** Needs a login but no permission, as in etcd from 3.5.32 on. Applications call it to learn the version. */
 export async function status(
   _: unknown,
@@ -96,16 +98,21 @@ export async function hash(
 }
 
 /**
- * Streams a backup in Quorate's format. As in an etcd snapshot, the last 32 bytes are the SHA-256 of the
- * rest.
+ * Streams a backup in Quorate's format. As in etcd, the last message has only the SHA-256 of the rest, which
+ * `remaining_bytes` does not count.
  */
 export async function snapshot(
   send: (response: PartialMessage<MessageOf<typeof schema.SnapshotResponse>>) => Promise<void>,
   call: CallContext,
 ): Promise<void> {
-  const version = ETCD_VERSION.etcdserver;
+  const version = ETCD_VERSION.etcdcluster;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
-    await send({ blob, remaining_bytes: remaining, version });
+    const isLast = remaining === 0;
+    const data = isLast ? blob.subarray(0, -SHA256_BYTES) : blob;
+    if (data.length > 0) {
+      await send({ blob: data, remaining_bytes: isLast ? 0 : remaining - SHA256_BYTES, version });
+    }
+    if (isLast) await send({ blob: blob.subarray(-SHA256_BYTES), version });
     // `send` resolves even if the client has disconnected. Throw in that case, so that the node does not
     // record a successful backup.
     call.signal.throwIfAborted();

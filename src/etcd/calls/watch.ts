@@ -90,8 +90,8 @@ class WatchMultiplexer implements WatchResponseStream {
   #createsDone: Promise<unknown> = Promise.resolve();
   /** Fails the whole stream when this node can no longer serve it. */
   readonly failure = new StreamFailure();
-  /** `repeat` means that a further progress request has arrived while one is being served. */
-  #progressRequest: 'none' | 'pending' | 'repeat' = 'none';
+  /** The number of progress requests that await their response. */
+  #progressRequests = 0;
   /** The highest revision that the stream has sent in an event or in the response to a progress request. */
   #progress = 0;
 
@@ -192,22 +192,22 @@ class WatchMultiplexer implements WatchResponseStream {
     this.#createsDone = Promise.all([this.#createsDone, created.open(toKeyRangeOrEmpty(key, end), now)]);
   }
 
-  /** Handles a progress request. Those that arrive while another is pending share one further response. */
+  /** Handles a progress request. As in etcd, each gets its own response. */
   async #onProgressRequest(): Promise<void> {
     await this.#createsDone;
-    if (this.#open.size === 0) return;
-    if (this.#progressRequest !== 'none') this.#progressRequest = 'repeat';
-    else this.#respondToProgressRequests().catch((error: unknown) => this.failure.fail(error));
+    this.#progressRequests += 1;
+    if (this.#progressRequests > 1) return;
+    this.#respondToProgressRequests().catch((error: unknown) => this.failure.fail(error));
   }
 
   async #respondToProgressRequests(): Promise<void> {
-    do {
-      this.#progressRequest = 'pending';
-      // As in etcd, a request that cannot be served now is dropped, and the watches continue.
+    for (; this.#progressRequests > 0 && this.#open.size > 0; this.#progressRequests -= 1) {
+      // As in etcd, requests that cannot be served now are dropped, and the watches continue.
       const current = await currentRevision(this.call).catch(() => null);
-      if (current !== null) await this.#sendProgress(current);
-    } while (this.#progressRequest !== 'pending');
-    this.#progressRequest = 'none';
+      if (current === null) break;
+      await this.#sendProgress(current);
+    }
+    this.#progressRequests = 0;
   }
 
   /**

@@ -28,6 +28,8 @@ export interface EtcdAdapterDeps {
   term(): number;
   /** Returns the newest revision that this node has applied. It is cheaper than `cluster`. */
   revision(): number;
+  /** Yields whether the node serves, at once and after each change, until it stops or `signal` aborts. */
+  followHealth(signal: AbortSignal): AsyncIterable<boolean>;
   /** The interval of progress notifications to a quiet watch that asks for them. */
   readonly watchProgressMs: number;
   readonly leader: LeaderPresence;
@@ -94,6 +96,8 @@ export interface ClusterActions {
    * client's permissions.
    */
   readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
+  /** Returns the rules that this node has applied; null until it has loaded them. */
+  localAccess(): AccessState | null;
   hashPassword(password: string, call: PasswordAuthContext): Promise<string>;
   /** Returns whether the text is a hash of bcrypt that the rules accept. */
   isBcryptHash(text: string): boolean;

@@ -103,7 +103,14 @@ function sendError(response: ServerResponse, { code, message }: EtcdError, call:
   if (!response.headersSent) {
     return sendUnaryResponse(response, status, [encodeJson({ error: message, message, code })], call);
   }
-  const error = { grpc_code: code, http_code: status, message, http_status: STATUS_CODES[status] ?? '' };
+  // etcd has `code` from 3.6 on, and `grpc_code` before.
+  const error = {
+    code,
+    grpc_code: code,
+    http_code: status,
+    message,
+    http_status: STATUS_CODES[status] ?? '',
+  };
   void writeStreamMessage(response, [ERROR_BEGINS, encodeJson(error), LINE_ENDS], call).then(() =>
     response.end(),
   );

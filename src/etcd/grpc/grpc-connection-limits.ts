@@ -68,6 +68,7 @@ export class GrpcConnection {
   #callsSincePause = -ANONYMOUS_PAUSE.freeCalls;
   #cancelPause: Cancel | null = null;
   #cancelEnd: Cancel;
+  #lastTurn = Promise.resolve();
 
   constructor(socket: Socket, session: ServerHttp2Session, host: GrpcConnectionServices) {
     this.host = host;
@@ -132,6 +133,12 @@ export class GrpcConnection {
     this.addHeldBytes(0);
   }
 
+  /** See `CallMeter.exclusiveTurn`. */
+  exclusiveTurn(): Promise<void> {
+    this.#lastTurn = this.#lastTurn.then(this.host.turn);
+    return this.#lastTurn;
+  }
+
   addHeldBytes(bytes: number): void {
     this.#bytes += bytes;
     this.#account.setHeldBytes(this.#bytes + (this.#isAnonymous ? ANONYMOUS_CONNECTION_BYTES : 0));
@@ -140,11 +147,11 @@ export class GrpcConnection {
   /**
    * Runs `serve`, which must not reject. The call counts until its stream has closed and `serve` has
    * returned: a client can keep either alive without the other, by not reading the response or by cancelling
-   * the call.
+   * the call. An anonymous call that `staysOpen` has no deadline other than that of its connection.
    */
   async runCall(
     stream: ServerHttp2Stream,
-    headerBytes: number,
+    { headerBytes, staysOpen }: { readonly headerBytes: number; readonly staysOpen: boolean },
     serve: (meter: CallMeter) => void | Promise<void>,
   ): Promise<void> {
     const meter = new StreamMeter(this, stream);
@@ -156,9 +163,10 @@ export class GrpcConnection {
     this.addHeldBytes(CALL_OVERHEAD_BYTES + headerBytes);
     const served = serve(meter);
     // Look only now, because `serve` has checked whether this call brings credentials.
-    const cancel = this.#isAnonymous
-      ? this.host.schedule(ANONYMOUS_CALL_MS, () => void this.#cancelStream(stream))
-      : null;
+    const cancel =
+      this.#isAnonymous && !staysOpen
+        ? this.host.schedule(ANONYMOUS_CALL_MS, () => void this.#cancelStream(stream))
+        : null;
     await served;
     meter.onMessageComplete();
     if (!stream.destroyed) await closed;
@@ -192,6 +200,10 @@ class StreamMeter implements CallMeter {
     if (change === 0) return;
     this.#bytes += change;
     this.#connection.addHeldBytes(change);
+  }
+
+  exclusiveTurn(): Promise<void> {
+    return this.#connection.exclusiveTurn();
   }
 
   onPartialMessage(receivedBytes: number): void {

@@ -2,7 +2,7 @@
 import * as auth from '../calls/auth.ts';
 import * as cluster from '../calls/cluster.ts';
 import * as election from '../calls/election.ts';
-import { checkHealth } from '../calls/health.ts';
+import { checkHealth, watchHealth } from '../calls/health.ts';
 import * as kv from '../calls/kv/put-delete-compact.ts';
 import { readRange } from '../calls/kv/range.ts';
 import { streamRange } from '../calls/kv/range-stream.ts';
@@ -230,6 +230,7 @@ const AUTH: readonly MethodEntry[] = [
 
 const HEALTH: readonly MethodEntry[] = [
   ['Health/Check', null, unaryMethod(access.HealthCheckRequest, access.HealthCheckResponse, checkHealth)],
+  ['Health/Watch', null, streamingMethod(access.HealthCheckRequest, access.HealthCheckResponse, watchHealth)],
 ];
 
 /** All methods, grouped by the Protocol Buffers package of their service. */

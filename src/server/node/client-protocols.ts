@@ -18,6 +18,7 @@ import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
 import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
+import { ignoreApplyBacklog } from '../status/readiness.ts';
 import type { ClientServices } from './client-services.ts';
 import { isRuntimeReady } from './describe-node.ts';
 import type { NodeRuntime } from './node-runtime.ts';
@@ -69,6 +70,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     runtime: parts.runtime,
     leaderState: () => leaderStateOf(parts.runtime(), host.clock.now()),
     isReady: () => isRuntimeReady(parts.runtime()),
+    isServing: () => isRuntimeReady(parts.runtime(), ignoreApplyBacklog),
     watchProgressMs: settings.watchProgressMs,
     admin,
     authenticator,

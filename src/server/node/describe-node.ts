@@ -341,9 +341,12 @@ function memberStatus(
 
 /**
  * Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole
- * status.
+ * status. `adjust` can exempt the node from a check.
  */
-export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null): boolean {
+export function isRuntimeReady(
+  runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null,
+  adjust = (status: Readiness): Readiness => status,
+): boolean {
   const rest = {
     phase: 'serving',
     waitingFor: '',
@@ -351,7 +354,7 @@ export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft
     stalenessMs: null,
     digest: '',
   } as const;
-  return notReadyReason({ ...rest, ...replicationProgressOf(runtime) }, null) === null;
+  return notReadyReason(adjust({ ...rest, ...replicationProgressOf(runtime) }), null) === null;
 }
 
 /** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */

@@ -247,9 +247,7 @@ function perMethod(
   return ({ grpc }) =>
     [...grpc.methods].flatMap(([path, method]) => {
       const [, service = '', name = ''] = path.split('/');
-      const streamType = ['Snapshot', 'Observe', 'RangeStream'].includes(name)
-        ? 'server_stream'
-        : 'bidi_stream';
+      const streamType = /(?:Watch\/Watch|KeepAlive)$/u.test(path) ? 'bidi_stream' : 'server_stream';
       const type = method.isUnary ? 'unary' : streamType;
       return samplesOf(method, { grpc_method: name, grpc_service: service, grpc_type: type });
     });

@@ -1,6 +1,7 @@
 /** One gRPC connection to one node, without retries. Works with etcd and with Quorate. */
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import type { SecureContextOptions } from 'node:tls';
+import { gzipSync } from 'node:zlib';
 
 import { LENGTH_PREFIX_BYTES, readMessages, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
@@ -91,8 +92,14 @@ export class EtcdConnection implements Disposable {
     // Reported where the status is awaited.
     status.catch(() => {});
     return {
-      send: (draft) =>
-        void stream.write(writeLengthPrefix(rpc.request.encode(draft, new Uint8Array(LENGTH_PREFIX_BYTES)))),
+      send: (draft) => {
+        const data = rpc.request.encode(draft, new Uint8Array(LENGTH_PREFIX_BYTES));
+        stream.write(
+          metadata['grpc-encoding'] === 'gzip'
+            ? gzipFrame(data.subarray(LENGTH_PREFIX_BYTES))
+            : writeLengthPrefix(data),
+        );
+      },
       end: () => void stream.end(),
       cancel: () => stream.close(8),
       responses: decoded(readMessages(stream, MAX_RESPONSE_BYTES), rpc),
@@ -103,6 +110,11 @@ export class EtcdConnection implements Disposable {
   [Symbol.dispose](): void {
     this.#session.destroy();
   }
+}
+
+/** Returns a compressed message with its gRPC prefix. */
+export function gzipFrame(message: Uint8Array): Uint8Array {
+  return writeLengthPrefix(Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(message)]));
 }
 
 async function* decoded<Response>(

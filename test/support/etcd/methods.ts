@@ -222,3 +222,4 @@ export const HEALTH = coordination(
   auth.HealthCheckRequest,
   auth.HealthCheckResponse,
 );
+export const HEALTH_WATCH = { ...HEALTH, path: '/grpc.health.v1.Health/Watch' };

@@ -35,6 +35,7 @@ test('a generated lease ID is positive and is redrawn after a collision, but a c
     term: unused,
     revision: unused,
     randomBytes: (count: number) => new Uint8Array(count).fill(draws.shift() ?? unused()),
+    followHealth: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
     clock: systemClock,

@@ -42,6 +42,7 @@ test('the header of a range has the revision of its records, although keys chang
     term: unused,
     revision: unused,
     randomBytes: unused,
+    followHealth: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
     clock: systemClock,

@@ -29,6 +29,7 @@ export function createClusterActions(
       state: await admin.readAccess(caller, timeoutMs),
       user: userNameOf(caller.principal),
     }),
+    localAccess: () => admin.node.access.state,
     isBcryptHash: (text) => text.startsWith('$2') && isPasswordHash(text),
     changeAccess: async (wanted, timeoutMs) => {
       // As in etcd, the change goes on if its client leaves.

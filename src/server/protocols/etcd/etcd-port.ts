@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { OpenConnection } from '../../../api/connection.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type {
   CallerIdentity,
   EtcdAdapterDeps,
@@ -41,6 +42,8 @@ export interface EtcdPortDeps {
   readonly runtime: () => ActiveRuntime | null;
   readonly leaderState: () => LeaderState;
   readonly isReady: () => boolean;
+  /** Like `isReady`, but also true while committed entries wait to be applied. */
+  readonly isServing: () => boolean;
   readonly watchProgressMs: number;
   readonly admin: NodeAdmin;
   readonly authenticator: Authenticator;
@@ -77,6 +80,9 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
   #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
+  /** Kept up to date only while there are listeners. */
+  #health: 'serving' | 'not serving' | 'stopping' = 'not serving';
+  readonly #healthListeners = new Set<() => void>();
   /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
   #identity: {
     readonly numbering: MemberNumberInputs;
@@ -98,10 +104,42 @@ export class EtcdPort implements EtcdAdapterDeps {
   followNode(): void {
     const leader = this.#deps.leaderState();
     this.leader.update(leader);
+    this.#updateHealth();
     if (this.#phase === 'open' && leader === 'no state') this.#phase = 'starting';
     if (this.#phase !== 'starting' || (leader !== 'lost' && !this.#deps.isReady())) return;
     this.#phase = 'open';
     this.#waiting.serveAll();
+  }
+
+  async *followHealth(signal: AbortSignal): AsyncGenerator<boolean> {
+    let changed = new Deferred<void>();
+    const wake = (): void => changed.resolve();
+    signal.addEventListener('abort', wake);
+    this.#healthListeners.add(wake);
+    this.#updateHealth();
+    try {
+      while (!signal.aborted) {
+        const health = this.#health;
+        changed = new Deferred();
+        yield health === 'serving';
+        if (health === 'stopping') return;
+        await changed.promise;
+      }
+    } finally {
+      this.#healthListeners.delete(wake);
+    }
+  }
+
+  #updateHealth(): void {
+    if (this.#healthListeners.size === 0) return;
+    const health = this.#isStopping ? 'stopping' : this.#deps.isServing() ? 'serving' : 'not serving';
+    if (health === this.#health) return;
+    this.#health = health;
+    for (const wake of this.#healthListeners) wake();
+  }
+
+  get #isStopping(): boolean {
+    return this.#phase === 'draining' || this.#phase === 'closed';
   }
 
   get traffic(): GrpcTraffic {
@@ -111,7 +149,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
-    if (this.#phase === 'draining' || this.#phase === 'closed') return void socket.destroy();
+    if (this.#isStopping) return void socket.destroy();
     const admit: IdentifyCaller = (headers) => {
       const sender = authenticate(headers);
       if ('code' in sender) {
@@ -227,6 +265,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still served. */
   sayGoodbye(): void {
     this.#phase = 'draining';
+    this.#updateHealth();
     this.#waiting.closeAll();
     this.#adapter?.sendGoaway();
   }
@@ -234,6 +273,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** Resolves when all connections are closed. */
   async close(): Promise<void> {
     this.#phase = 'closed';
+    this.#updateHealth();
     this.#waiting.closeAll();
     this.leader.update('no state');
     const adapter = this.#adapter;

@@ -281,6 +281,7 @@ function createCallContext({
       limits: DEFAULT_LIMITS,
       identity: () => identity,
       cluster: throwUnsupported,
+      followHealth: throwUnsupported,
       term: throwUnsupported,
       revision: throwUnsupported,
       watchProgressMs: 0,
