@@ -323,6 +323,11 @@ export const statusSchema = fields({
    * yet.
    */
   membersIndex: v.number(),
+  /**
+   * The node IDs of the voters in the latest membership, which may not be committed. During a change, these
+   * are the new voters. Null until the node has loaded its log.
+   */
+  latestVoters: v.nullish(strings, null),
   /** The IDs of the nodes that were added with `quorate member add` and have not joined yet. */
   invited: strings,
   /** The members that were added by peer address or as replicas. */

@@ -172,6 +172,6 @@ export function writeRejectionReason(report: ClusterReport): string | null {
 }
 
 /** Joins the sentences without their commands, and so without the colon that introduces a command. */
-function joinFindings(findings: readonly Finding[]): string | null {
+export function joinFindings(findings: readonly Finding[]): string | null {
   return findings.length === 0 ? null : findings.map(({ what }) => what.replace(/:$/u, '')).join('; ');
 }

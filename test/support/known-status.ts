@@ -62,6 +62,7 @@ const HEALTHY: NodeStatus = {
   connections: 0,
   members: [],
   membersIndex: 0,
+  latestVoters: null,
   invited: [],
   registrations: [],
   placement: null,

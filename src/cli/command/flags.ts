@@ -133,3 +133,10 @@ export function bumpRevisionFlag(): Option {
     'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
   ).argParser(integerParser(1));
 }
+
+/** Parses comma-separated node IDs. A repeated flag adds to the `earlier` ones, so that none is ignored. */
+export function parseNodeIds(text: string, earlier: readonly string[] = []): readonly string[] {
+  const ids = text.split(',');
+  if (ids.includes('')) throw new InvalidArgumentError('it must be a list of node IDs, such as n1,n2.');
+  return [...earlier, ...ids];
+}

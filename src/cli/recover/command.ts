@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { addEndpointsFlag, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { bumpRevisionFlag, parseDuration } from '../command/flags.ts';
+import { bumpRevisionFlag, parseDuration, parseNodeIds } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Long enough for the survivors to fetch a large state. */
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 600_000;
 interface RecoverFlags {
   readonly dryRun?: boolean;
   readonly acceptLoss?: boolean;
-  readonly without?: string;
+  readonly without?: readonly string[];
   readonly bumpRevision?: number;
   readonly timeout?: number;
 }
@@ -19,7 +19,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('recover'))
     .option('--dry-run', 'show the surviving nodes, newest log and risk of data loss without recovering')
     .option('--accept-loss', 'proceed even if acknowledged writes may be lost')
-    .option('--without <IDS>', 'confirm that these nodes (such as n1,n2) are shut down, and exclude them')
+    .option('--without <IDS>', 'confirm that these nodes (such as n1,n2) are shut down, and exclude them', parseNodeIds)
     .addOption(bumpRevisionFlag())
     .option('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration);
   return addOutputFlag(command)
@@ -40,7 +40,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
         {
           isDryRun: flags.dryRun === true,
           acceptsLoss: flags.acceptLoss === true,
-          without: flags.without?.split(',') ?? [],
+          without: flags.without ?? [],
           bumpRevision: flags.bumpRevision ?? null,
           timeoutMs: flags.timeout ?? TIMEOUT_MS,
         },

@@ -2,8 +2,14 @@ import type { Command } from 'commander';
 
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
+import { parseNodeIds } from '../command/flags.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
+
+interface StatusFlags {
+  readonly check?: boolean;
+  readonly without?: readonly string[];
+}
 
 export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlagsWithTimeout(parent.command('status'), STATUS_TIMEOUT_MS)
@@ -18,20 +24,27 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       '--check',
       'exit code 7 unless all members are running and voting (except replicas), have disk space, agree on a leader and can restart',
     )
+    .option(
+      '--without <IDS>',
+      'check instead that these nodes can be stopped or erased: exit code 7 unless the other voters are healthy and a majority',
+      parseNodeIds,
+    )
     .addHelpText(
       'after',
-      '\nExamples:\n  quorate status\n  quorate status -o json | jq .role\n  quorate status --check',
+      '\nExamples:\n  quorate status\n  quorate status -o json | jq .role\n  quorate status --check\n  quorate status --check --without n1,n4',
     )
-    .action(async (_flags: object, command: Command) => {
+    .action(async ({ check, without }: StatusFlags, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);
       const [
         { fetchFullClusterReport },
         { diagnose, unhealthyReason },
+        { unhealthyReasonWithout },
         { printStatus },
         { withConnectionFlags },
       ] = await Promise.all([
         import('../cluster/fetch-status.ts'),
         import('../../health/diagnose.ts'),
+        import('../../health/remaining-voters.ts'),
         import('../cluster/status-table.ts'),
         import('../cluster/format-findings.ts'),
       ]);
@@ -44,12 +57,19 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
           if (cause === 'disk-slow') io.stderr.write(`warning: ${what}\n`);
         }
       }
+      if (without !== undefined) {
+        const reason = unhealthyReasonWithout(report, without);
+        if (reason === null) return;
+        io.stderr.write(`unhealthy without ${without.join(', ')}: ${reason}\n`);
+        setExitCode(EXIT.unhealthy);
+        return;
+      }
       const { failedChecks } = health;
       if (failedChecks.length === 0) return;
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
       io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthyReason(report)}\n`);
       const isSplit = causes.includes('split-brain');
-      if (isSplit || command.opts<{ check?: boolean }>().check === true) setExitCode(EXIT.unhealthy);
+      if (isSplit || check === true) setExitCode(EXIT.unhealthy);
     });
 }

@@ -240,6 +240,7 @@ type ConsensusStatus = Pick<
   | 'snapshotIndex'
   | 'snapshotFailure'
   | 'membersIndex'
+  | 'latestVoters'
   | 'isCatchingUp'
   | 'hasVote'
   | 'isVoter'
@@ -272,6 +273,7 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     snapshotIndex: runtime?.snapshotIndex ?? 0,
     snapshotFailure: runtime?.snapshotFailure ?? null,
     membersIndex: runtime?.raft.membershipAt(raft?.commitIndex ?? 0).index ?? 0,
+    latestVoters: raft?.membership.voters.map(nodeNameOf) ?? null,
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 /** Browsers and `fetch` reject this port, but a node can use it. */
@@ -31,6 +32,20 @@ test('status --check knows all members, with any endpoints', { tags: ['long'] },
   await using unread = new RunningCommand(['status', '--check', '--endpoints', one]);
   unread.stopReading();
   expect(await unread.ended, 'whether somebody reads the table or not').toMatchObject({ code: 7 });
+});
+
+test('status --without passes only if the other voters keep the quorum', { tags: ['long'] }, async () => {
+  await using cluster = await startCluster();
+  const without = async (...args: readonly string[]) =>
+    (await quorate(['status', '--endpoints', cluster.endpoints, '--without', ...args])).code;
+  expect(await cluster.nodes[0]?.status()).toMatchObject({ latestVoters: ['n1', 'n2', 'n3'] });
+  expect(await without('n1', '--check')).toBe(0);
+  expect(await without('n1,n2'), '--check is implied').toBe(7);
+  expect(await without('n1', '--without', 'n2')).toBe(7);
+  for (const names of ['', 'n1,', 'n4', '--check']) expect(await without(names), names).toBe(2);
+  await cluster.nodes[2]?.stop();
+  await waitFor('a leader among n1 and n2', async () => (await without('n3')) === 0 || undefined);
+  expect(await without('n1')).toBe(7);
 });
 
 test('status works with every port', async () => {
