@@ -17,21 +17,40 @@ import type { Output } from '../terminal/output.ts';
 import { promptForLine } from '../terminal/prompt.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
 
+export interface ContextChanges extends Partial<NamedContext> {
+  /** The flags whose stored values are removed. */
+  readonly unset?: readonly string[];
+}
+
+/** Keeps the fields that are omitted. A token and a user are alternatives, so either replaces both. */
 export async function setContext(
   io: Io,
   name: string,
-  { endpoints: url, tls, accessToken, user: givenUser }: NamedContext,
+  { unset = [], ...given }: ContextChanges,
 ): Promise<void> {
+  const accessToken = await readSecret(io, '--access-token', given.accessToken);
+  const urlUser = accessToken === undefined ? credentialsFromUrl(given.endpoints ?? '') : undefined;
+  const user = await readSecret(io, '--user', given.user ?? urlUser);
+  const { current, contexts } = readContexts(io.env);
+  const old = contexts.get(name);
+  const url = given.endpoints ?? old?.endpoints;
+  if (url === undefined) throw invalidArgumentError(`the new context "${name}" requires --endpoints`);
+  // A stored URL has a login only if the file was edited by hand.
+  const oldUrlUser = unset.includes('user') ? undefined : credentialsFromUrl(old?.endpoints ?? '');
   const endpoints = stripUrlCredentials(url);
-  const user = givenUser ?? (accessToken === undefined ? credentialsFromUrl(url) : undefined);
   parseEndpoints(endpoints);
+  const kept = (flag: string): NamedContext | undefined => (unset.includes(flag) ? undefined : old);
+  const tls = given.tls ?? kept('tls')?.tls;
+  const login =
+    (accessToken ?? user) === undefined
+      ? { accessToken: kept('access-token')?.accessToken, user: oldUrlUser ?? kept('user')?.user }
+      : { accessToken, user };
   const context = {
     endpoints,
     ...(tls !== undefined && { tls: path.resolve(tls) }),
-    ...(accessToken !== undefined && { accessToken: await readSecret(io, '--access-token', accessToken) }),
-    ...(user !== undefined && { user: await readSecret(io, '--user', user) }),
+    ...(login.accessToken !== undefined && { accessToken: login.accessToken }),
+    ...(login.user !== undefined && { user: login.user }),
   };
-  const { current, contexts } = readContexts(io.env);
   await writeContexts(io, { current, contexts: new Map(contexts).set(name, context) });
   io.stderr.write(
     `saved context ${name}${current === name ? '' : `; switch to it with quorate context use ${name}`}\n`,
@@ -74,7 +93,7 @@ function warnIfOverridden({ env, stderr }: Io): void {
   }
 }
 
-async function readSecret(io: Io, flag: string, given: string): Promise<string> {
+async function readSecret(io: Io, flag: string, given: string | undefined): Promise<string | undefined> {
   const read = async (): Promise<string> =>
     io.stdin.isTTY === true
       ? await promptForLine(io, `value for ${flag}: `, { isSecret: true })

@@ -2,9 +2,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
-import type { NamedContext } from '../command/contexts-file.ts';
-import { applyEnvVariables, parseDirectoryPath } from '../command/flags.ts';
+import { applyEnvVariables, choiceParser, parseDirectoryPath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
+import type { ContextChanges } from './actions.ts';
 
 export function addContextCommands(parent: Command, io: Io): void {
   const context = parent
@@ -17,10 +17,12 @@ export function addContextCommands(parent: Command, io: Io): void {
     .addHelpText('after', CONTEXT_HELP);
   context
     .command('set')
-    .summary('Create or replace a context')
-    .description('Create or replace a context. Only flags are stored; environment variables are ignored.')
+    .summary('Create or update a context')
+    .description(
+      'Create or update a context. Omitted fields keep their values. Only flags are stored; environment variables are ignored.',
+    )
     .argument('<NAME>', '', parseName)
-    .requiredOption('--endpoints <URL>', 'node addresses')
+    .option('--endpoints <URL>', 'node addresses; required for a new context')
     .option('--tls <DIR>', 'certificate directory', parseDirectoryPath)
     .addOption(
       new Option('--access-token <TOKEN>', 'access token, or - to read it from standard input').conflicts(
@@ -31,7 +33,8 @@ export function addContextCommands(parent: Command, io: Io): void {
       '--user <NAME[:PASSWORD]>',
       'credentials, or - to read them from standard input. If PASSWORD is omitted, each command prompts',
     )
-    .action(async (name: string, flags: NamedContext) => {
+    .option('--unset <FIELD>', 'remove tls, access-token or user; can be repeated', parseUnset)
+    .action(async (name: string, flags: ContextChanges) => {
       await (await import('./actions.ts')).setContext(io, name, flags);
     });
   context
@@ -58,6 +61,10 @@ export function addContextCommands(parent: Command, io: Io): void {
     .summary('Delete a context')
     .argument('<NAME>')
     .action(async (name: string) => await (await import('./actions.ts')).removeContext(io, name));
+}
+
+function parseUnset(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, choiceParser('tls', 'access-token', 'user')(text)];
 }
 
 function parseName(text: string): string {

@@ -234,6 +234,24 @@ describe('contexts', () => {
     expect(await resolved(line, env)).toBe(expected);
   });
 
+  test('context set changes only the given fields', async () => {
+    const set = async (flags: string): Promise<unknown> => {
+      expect(await quorate(`context set kept ${flags}`)).toMatchObject({ code: 0 });
+      return JSON.parse(await readFile(path.join(home, '.config/quorate/contexts.json'), 'utf8')).contexts
+        .kept;
+    };
+    expect((await quorate('context set kept --user al')).err).toContain('requires --endpoints');
+    await set(`--endpoints a:1 --tls ${home} --user al:secret`);
+    const kept = { endpoints: 'b:1', tls: home };
+    expect(await set('--endpoints b:1')).toEqual({ ...kept, user: 'al:secret' });
+    expect(await set('--access-token t')).toEqual({ ...kept, accessToken: 't' });
+    expect(await set('--unset user')).toEqual({ ...kept, accessToken: 't' });
+    expect(await set('--endpoints u:p@b:1')).toEqual({ ...kept, user: 'u:p' });
+    expect(await set('--unset tls --unset user')).toEqual({ endpoints: 'b:1' });
+    expect(await quorate('context set kept --unset endpoints')).toMatchObject({ code: 2 });
+    await quorate('context remove kept');
+  });
+
   test('only its owner may have access to the file, and no secret is listed', async () => {
     await quorate(`context set a --endpoints al:secret@${store.node.address}`);
     const file = path.join(home, '.config/quorate/contexts.json');
