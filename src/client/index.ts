@@ -140,6 +140,8 @@ function openWebSocket(
   tls: ClientOptions,
 ): ClientSocket {
   const socket = new WebSocket(url, subprotocols, {
+    // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
+    rejectUnauthorized: true,
     ...tls,
     ...TCP_OPTIONS,
     perMessageDeflate: false,

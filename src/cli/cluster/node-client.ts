@@ -56,8 +56,9 @@ function directSenderFor(
       const progress = onProgress === undefined ? {} : { 'keep-alive': WANTS_PROGRESS };
       const options = { method, signal, headers: { ...headers, ...login, ...progress }, lookup, agent };
       const { ca, cert, key } = tls === undefined ? {} : readTlsDirectory(tls);
+      // The default of `rejectUnauthorized` depends on NODE_TLS_REJECT_UNAUTHORIZED.
       const request = isSecure(connection)
-        ? requestSecurely(`https://${node}${target}`, { ...options, ca, cert, key })
+        ? requestSecurely(`https://${node}${target}`, { ...options, ca, cert, key, rejectUnauthorized: true })
         : requestPlainly(`http://${node}${target}`, options);
       // Nothing is sent before the connection is established.
       let outcome: Outcome = 'not-applied';

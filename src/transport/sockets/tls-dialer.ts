@@ -35,6 +35,8 @@ export class TlsDialer {
   readonly dial: DialPeer = (address, maxFrameBytes, id) => {
     const socket = dial('wss', address, maxFrameBytes, {
       secureContext: this.#trust.context(),
+      // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
+      rejectUnauthorized: true,
       // Check the node id in the certificate instead of the host name, because a node may run under any host
       // name.
       checkServerIdentity: (_host, certificate) => {

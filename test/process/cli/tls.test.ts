@@ -141,7 +141,8 @@ test('a rejected server certificate gets a TLS hint, not a login hint', { tags: 
   await using server = createServer({ cert, key });
   const [host = '', port] = there.client.split(':');
   await once(server.listen(Number(port), host), 'listening');
-  const env = { QUORATE_ENDPOINTS: there.client };
+  // Some platforms set this variable for all processes. It must not turn off the verification.
+  const env = { QUORATE_ENDPOINTS: there.client, NODE_TLS_REJECT_UNAUTHORIZED: '0' };
   for (const command of [['get', 'a'], ['status'], ['init'], ['report']]) {
     const mismatch = await quorate([...command, '--tls', `${own}/client`], { env });
     expect(mismatch.err).toMatch(/does not match the host name.*\nhint: .*quorate certs --names/u);

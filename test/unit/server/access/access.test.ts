@@ -7,7 +7,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect } from '../../../../src/client/index.ts';
@@ -184,6 +184,8 @@ test('a client without TLS gets a response that the port requires TLS', async ()
 });
 
 test('an outgoing connection that reaches the wrong node is closed before anything is sent', async () => {
+  // Some platforms set this variable for all processes. It must not turn off the verification.
+  vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
   const dials = new TlsDialer({
     context: () => createPeerTlsContext(ours.keys('n2')),
     verifyChain: () => null,
@@ -197,6 +199,7 @@ test('an outgoing connection that reaches the wrong node is closed before anythi
 });
 
 test('the SDK reports immediately why a node rejects it, and stops trying', async () => {
+  vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
   const { host, port } = ports.client.address;
   const at = `${host}:${port}`;
   const options = { timeoutMs: 60_000 };
