@@ -10,6 +10,9 @@ import { plainExports } from './test/support/plain-exports.ts';
 import { Reporter } from './test/support/suite/reporter.mjs';
 import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
 
+// Workers inherit the environment, and their `fetch` must reach local nodes without a proxy.
+delete process.env['NODE_USE_ENV_PROXY'];
+
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
 const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? (process.platform === 'linux' ? [] : ['linux']);
 const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];

@@ -53,7 +53,9 @@ if (node === undefined && findProcess('[a-z]+') !== undefined) process.exit(0);
 if (node === undefined) throw new Error('quorate is not running in this container');
 
 // Linux routes a connection to a wildcard address to loopback. A node with TLS responds to plain HTTP
-// with 426.
-get(`http://${clientAddressOf(node)}/livez`, { headers: { host: 'localhost' } }, ({ statusCode }) =>
-  process.exit(statusCode === 200 || statusCode === 426 ? 0 : 1),
+// with 426. The default agent would use a proxy if NODE_USE_ENV_PROXY is set.
+get(
+  `http://${clientAddressOf(node)}/livez`,
+  { agent: false, headers: { host: 'localhost' } },
+  ({ statusCode }) => process.exit(statusCode === 200 || statusCode === 426 ? 0 : 1),
 );

@@ -2,6 +2,8 @@
 # Replaces the data of all nodes whose directories are beside this script with a backup, over ssh as root.
 # It is safe to rerun after any failure: each run creates a new cluster, so no revision or fencing token is issued twice.
 set -eu
+# The caller's variables must not redirect cd, change what tar copies, or take precedence over the root certificate.
+unset CDPATH TAR_OPTIONS QUORATE_USER QUORATE_ACCESS_TOKEN QUORATE_OUTPUT
 
 HEALTH_CHECKS=120
 

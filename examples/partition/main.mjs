@@ -1,5 +1,8 @@
 // Partitions the leader of a five-node cluster while clients write, and verifies their responses.
 // Usage: node main.mjs [SECONDS], where SECONDS is the length of each of the three phases.
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { styleText } from 'node:util';
 import { connect } from 'quorate';
@@ -99,7 +102,9 @@ async function write(node) {
 /** @param {Node} node */
 async function observe(node) {
   for (; state.isWriting; await sleep(100)) {
-    const { role } = JSON.parse(await (await fetch(`${node.consoleUrl}v1/status`)).text());
+    // Unlike `fetch`, this never uses a proxy from the environment.
+    const [response] = await once(get(`${node.consoleUrl}v1/status`, { agent: false }), 'response');
+    const { role } = JSON.parse(await readText(response));
     if (role === 'leader') leaders.push({ node, atMs: now() });
   }
 }

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
 import { readFileSync, realpathSync } from 'node:fs';
+import { get } from 'node:http';
 import path from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
 import { findProgram } from '../../test/support/engine/system-packages.mjs';
@@ -92,8 +95,9 @@ export class Server {
 
   /** All servers, as this Patroni sees them. @returns {Promise<readonly Member[]>} */
   async members() {
-    const response = await fetch(`http://${this.api}/cluster`);
-    return JSON.parse(await response.text()).members;
+    // Unlike `fetch`, this never uses a proxy from the environment.
+    const [response] = await once(get(`http://${this.api}/cluster`, { agent: false }), 'response');
+    return JSON.parse(await readText(response)).members;
   }
 
   /** The process id of PostgreSQL's first process, or null if PostgreSQL does not run. */

@@ -18,6 +18,12 @@ test.each([
   expect(await healthOf(env, ['start', '--insecure', ...flags])).toContain('"Status":"healthy"');
 });
 
+test('the health check uses no proxy, which Node.js 24 can take from the environment', async () => {
+  const variables = ['NODE_USE_ENV_PROXY=1', 'HTTP_PROXY=http://127.0.0.1:9', 'NO_PROXY=localhost,127.0.0.1'];
+  const env = variables.map((variable) => `--env=${variable}`);
+  expect(await healthOf(env, ['start', '--insecure', '--standalone'])).toContain('"Status":"healthy"');
+});
+
 test('a container that runs the backup job is healthy', async () => {
   expect(await healthOf([], ['snapshot', 'save', '/data', '--every=1h'])).toContain('"Status":"healthy"');
 });

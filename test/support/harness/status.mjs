@@ -1,4 +1,4 @@
-import { globalAgent } from 'node:http';
+import { Agent } from 'node:http';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -12,6 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export const STATUS_UNDER_FAULTS_TIMEOUT_MS = 1_000;
 const INIT_TIMEOUT_MS = 30_000;
 const INIT_AGAIN_MS = 25;
+/** Has the settings of the global agent, but never uses a proxy. */
+const DIRECT_AGENT = new Agent({ keepAlive: true, timeout: 5_000 });
 
 /** @param {Target} node @param {number} timeoutMs @returns {Promise<Status>} */
 export async function readStatus(node, timeoutMs) {
@@ -53,5 +55,5 @@ export async function initWhile(node, started) {
 function clientOf({ client: endpoints, tls }) {
   /** @type {typeof import('../../../src/cli/cluster/node-client.ts')} */
   const { nodeClient } = createRequire(import.meta.url)('../../../dist/cli/cluster/node-client.js');
-  return nodeClient(tls === undefined ? { endpoints, agent: globalAgent } : { endpoints, tls });
+  return nodeClient(tls === undefined ? { endpoints, agent: DIRECT_AGENT } : { endpoints, tls });
 }
