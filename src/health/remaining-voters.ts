@@ -24,7 +24,9 @@ export function unhealthyReasonWithout(report: ClusterReport, excluded: readonly
   }
 
   // During a change, a quorum is a majority of the old voters and of the new ones (Raft paper, section 6).
-  const oldVoters = leader.members.flatMap(({ id, role }) => (role === 'voter' || role === 'leaving' ? id : []));
+  const oldVoters = leader.members.flatMap(({ id, role }) =>
+    role === 'voter' || role === 'leaving' ? id : [],
+  );
   const configurations = [oldVoters, leader.latestVoters ?? oldVoters];
   const remaining = configurations.flat().filter((id) => !excluded.includes(id));
   for (const voters of configurations) {

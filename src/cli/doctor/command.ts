@@ -19,7 +19,7 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .addHelpText(
       'after',
       '\nExamples:\n  quorate doctor\n  quorate doctor -o json | jq -r .cause\n\n' +
-        'Before a restart, use quorate status --check.\nAll causes and thresholds: docs/reference/doctor.md.',
+        'Before you stop a node, use quorate status --check --without ID.\nAll causes and thresholds: docs/reference/doctor.md.',
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);

@@ -19,7 +19,11 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('recover'))
     .option('--dry-run', 'show the surviving nodes, newest log and risk of data loss without recovering')
     .option('--accept-loss', 'proceed even if acknowledged writes may be lost')
-    .option('--without <IDS>', 'confirm that these nodes (such as n1,n2) are shut down, and exclude them', parseNodeIds)
+    .option(
+      '--without <IDS>',
+      'confirm that these nodes (such as n1,n2) are shut down, and exclude them',
+      parseNodeIds,
+    )
     .addOption(bumpRevisionFlag())
     .option('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration);
   return addOutputFlag(command)

@@ -27,7 +27,8 @@ export async function readNextSettings(
 
 async function requireProgram(file: string, mode: number): Promise<void> {
   await access(file, mode).catch((cause: unknown) => {
-    const hint = 'Reinstall Quorate. If the service now starts another installation, restart the node.';
+    const hint =
+      'Reinstall Quorate. If the service now starts another installation, restart the node once quorate status --check --without ID passes.';
     const message = `cannot run the Quorate executable: ${messageOf(cause)}`;
     throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
   });

@@ -65,7 +65,7 @@ function hintOf(error: unknown, run: RunningNodeInfo): string | null {
   }
   if (!isDataLoss(error)) return hint;
   return run.directory()?.hasOtherVoters === true
-    ? 'Save a backup. If that succeeds, restart only this node, which will resync from a quorum of its peers.'
+    ? `Save a backup. If that and quorate status --check --without ${run.settings.id} succeed, restart only this node, which will resync from a quorum of its peers.`
     : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 

@@ -39,7 +39,7 @@ test('status --without passes only if the other voters keep the quorum', { tags:
   const without = async (...args: readonly string[]) =>
     (await quorate(['status', '--endpoints', cluster.endpoints, '--without', ...args])).code;
   expect(await cluster.nodes[0]?.status()).toMatchObject({ latestVoters: ['n1', 'n2', 'n3'] });
-  expect(await without('n1', '--check')).toBe(0);
+  await waitFor('healthy voters', async () => (await without('n1', '--check')) === 0 || undefined);
   expect(await without('n1,n2'), '--check is implied').toBe(7);
   expect(await without('n1', '--without', 'n2')).toBe(7);
   for (const names of ['', 'n1,', 'n4', '--check']) expect(await without(names), names).toBe(2);
