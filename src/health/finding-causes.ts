@@ -117,6 +117,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'A node certificate is revoked, or is not signed by the cluster CA.',
   },
+  'tls-mismatch': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'Some nodes use TLS and others do not, so they cannot connect to each other.',
+  },
   'node-down': {
     level: 'warning',
     check: 'fails',

@@ -26,6 +26,8 @@ export function checkQuorum(facts: HealthCheckInput): readonly Finding[] {
   const available = availableVoters(facts);
   const all = `${size} ${votersLabel(facts.report)}`;
   if (available.length < needed) {
+    // A majority that uses the other protocol may be serving. It is reported as `tls-mismatch`.
+    if (facts.absent.filter(({ hasTlsMismatch }) => hasTlsMismatch === true).length >= needed) return [];
     const what = `no quorum, writes are unavailable: ${available.length} of ${all} available, ${needed} required${unreachableVotersHint(facts)}`;
     const nodes = missingVoters(facts, available);
     return [{ cause: 'no-quorum', nodes, ...(describeQuorumLoss(facts) ?? { what, command: null }) }];

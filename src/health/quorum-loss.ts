@@ -77,7 +77,9 @@ function describeTotalLoss({ report }: HealthCheckInput): Pick<Finding, 'what' |
  * Returns what to add about voters that do not respond, if the majority depends on them. They may still run.
  */
 export function unreachableVotersHint(facts: HealthCheckInput): string {
-  const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
+  const gone = facts.absent.flatMap(({ id, linkedBy, hasTlsMismatch }) =>
+    linkedBy.length === 0 && hasTlsMismatch !== true ? id : [],
+  );
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';
   const doubt =
     gone.length >= facts.needed

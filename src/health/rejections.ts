@@ -1,6 +1,6 @@
 /**
- * Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a
- * copy.
+ * Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, for
+ * their use of TLS, or as a copy.
  */
 
 import { isConnectedTo } from '../admin/status.ts';
@@ -12,8 +12,23 @@ import { renewalHint } from './suggested-commands.ts';
 /** Returns a finding for each node that must change before the others accept it. */
 export function checkRejectedNodes(facts: HealthCheckInput): readonly Finding[] {
   return facts.report.nodes.flatMap(
-    (node) => checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
+    (node) =>
+      checkTlsMismatch(facts, node) ?? checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
   );
+}
+
+function checkTlsMismatch(
+  { report }: HealthCheckInput,
+  { id, status, hasTlsMismatch }: NodeReport,
+): Finding | null {
+  const others = statusesOf(report.nodes);
+  // If the nodes are connected, the difference comes from a proxy in front of them.
+  if (status !== null || hasTlsMismatch !== true || others.some((other) => isConnectedTo(other, id))) {
+    return null;
+  }
+  const how = others[0]?.certificateValidMs === null ? 'with' : 'without';
+  const what = `${id} is running ${how} TLS, unlike ${others.map((other) => other.id).join(', ')}. Only the side with a majority can serve: rerun ${how} --tls to check the other side, and see docs/operate/security.md#enable-tls`;
+  return { cause: 'tls-mismatch', nodes: [id], what, command: null };
 }
 
 /** The nodes with data have the right name, because a node does not start on the data of another cluster. */
@@ -51,6 +66,7 @@ function checkCertificate(
 }
 
 const EFFECTS_OF_REJECTION: ReadonlySet<FindingCause> = new Set([
+  'zone-down',
   'node-down',
   'node-isolated',
   'node-starting',

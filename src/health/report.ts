@@ -15,6 +15,8 @@ export interface NodeReport {
   readonly requestTime?: { readonly fromMs: number; readonly untilMs: number } | undefined;
   /** True if a process at the address has responded, but has rejected the request. */
   readonly isRunning?: boolean;
+  /** True if the node responds with TLS while the observer uses plaintext, or the reverse. */
+  readonly hasTlsMismatch?: boolean;
   /** Set if a node of another cluster responds at the address: the ID of that cluster. */
   readonly otherClusterId?: string | undefined;
   /** True if a process at the address has presented a certificate that the observer rejects. */
@@ -142,15 +144,15 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
 /**
  * Returns a node's state for display:
  * - `learner` or `leaving` for a member that joins or is being removed
- * - `down` for a voter or replica that did not respond
+ * - `down` for a voter or replica that did not respond, or `tls-mismatch` if it did in the other protocol
  * - `stale-leader` for a leader that has not noticed a newer term yet
  * - the Raft role for a voter that is serving clients, and `replica` for such a replica
  * - the phase, such as `starting`, for any other node
  */
-export function displayStateOf(report: ClusterReport, { id, status }: NodeReport): string {
+export function displayStateOf(report: ClusterReport, { id, status, hasTlsMismatch }: NodeReport): string {
   const part = currentMembers(report).find((member) => member.id === id)?.role ?? 'voter';
   if (!isStableRole(part) && status?.role !== 'leader') return part;
-  if (status === null) return 'down';
+  if (status === null) return hasTlsMismatch === true ? 'tls-mismatch' : 'down';
   if (status.phase !== 'serving') return status.phase;
   if (isStaleLeader(report, status)) return 'stale-leader';
   return part === 'replica' && status.role !== 'leader' ? part : status.role;

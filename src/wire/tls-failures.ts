@@ -4,6 +4,11 @@
  */
 import { QuorateError } from './errors.ts';
 
+/** The message with which a node rejects a plaintext request. */
+export const TLS_REQUIRED = 'this port requires TLS: connect with quorates:// or https://';
+/** The message for a TLS handshake that got a plaintext response. */
+export const TLS_UNSUPPORTED = 'the server does not use TLS';
+
 /**
  * Matches the error codes for a certificate of an unknown CA. Node.js uses OpenSSL's names without
  * `X509_V_ERR_`.
@@ -50,8 +55,7 @@ export function errorFromTlsFailure(error: Error, isCaGiven = true): QuorateErro
   if (code !== 'EPROTO' && !code.startsWith('ERR_SSL_')) return null;
   // Parse the TLS alert from the message, because the error has no field for OpenSSL's reason.
   const alert = /alert ([a-z ]+)/u.exec(error.message)?.[1];
-  const message =
-    alert === undefined ? 'the server does not use TLS' : `the server rejected the TLS handshake: ${alert}`;
+  const message = alert === undefined ? TLS_UNSUPPORTED : `the server rejected the TLS handshake: ${alert}`;
   return new QuorateError('PROTOCOL_MISMATCH', message, { cause: error });
 }
 

@@ -8,8 +8,10 @@ import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
+import { TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { type ConnectionSettings, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';
+import { isTlsMismatch } from './tls-mismatch.ts';
 
 /** The result of a status request to one address. */
 export interface StatusResult extends Omit<NodeReport, 'id'> {
@@ -39,9 +41,19 @@ export async function fetchNodeStatus(
     // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs. An
     // error with a cause comes from this side of the connection.
     const isDenied = error.cause === undefined && ACCESS_DENIED_CODES.has(error.code);
-    const isRunning = isDenied || rejection?.code === 'PROTOCOL_MISMATCH';
+    const hasTlsMismatch = await isTlsMismatch(error, client, timeoutMs);
+    const isIncompatible = rejection?.code === 'PROTOCOL_MISMATCH' && error.message !== TLS_UNSUPPORTED;
+    const isRunning = isDenied || hasTlsMismatch || isIncompatible;
     const isUntrusted = !isDenied && rejection?.code === 'UNAUTHENTICATED';
-    return { client, status: null, error: describeError(error), rejection, isRunning, isUntrusted };
+    return {
+      client,
+      status: null,
+      error: describeError(error),
+      rejection,
+      isRunning,
+      isUntrusted,
+      hasTlsMismatch,
+    };
   }
 }
 
@@ -154,8 +166,6 @@ export async function withIndirectStatuses(
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
   const lastAddressOf = (node: NodeReport): string | undefined => {
-    // Any process may have taken over the address, and only TLS would detect that.
-    if (sendsPlaintextPassword(connection)) return undefined;
     const address = currentMembers(report).find(({ id }) => id === node.id)?.lastClient;
     return node.client !== '' || listEndpoints(connection).includes(address ?? '') ? undefined : address;
   };
@@ -166,7 +176,12 @@ export async function withIndirectStatuses(
     const relayedBy = relayFor(node);
     const client = lastAddressOf(node) ?? node.client;
     if (node.status === null && relayedBy === undefined && client === node.client) return node;
-    const result = await fetchNodeStatus(connection, relayedBy ?? client, timeoutMs, { relayTo: node.id });
+    // Any process may have taken over a last known address, and only TLS would detect that.
+    const isUnverified = client !== node.client && sendsPlaintextPassword(connection);
+    const sender = isUnverified ? { endpoints: client } : connection;
+    const result = await fetchNodeStatus(sender, relayedBy ?? client, timeoutMs, { relayTo: node.id });
+    if (result.hasTlsMismatch === true && relayedBy === undefined) return { ...node, ...result };
+    if (isUnverified) return node;
     if (result.status === null) {
       const isSilent = result.error === NO_RESPONSE || result.rejection?.code === 'UNAVAILABLE';
       return relayedBy !== undefined && isSilent ? { ...node, hasRelayFailed: true } : node;
@@ -311,7 +326,15 @@ function buildMissingMemberReports(
   const named = up
     .flatMap(({ status }) => status?.members ?? [])
     .flatMap(({ id, client }) => (client === '' || present.has(id) ? [] : [[client, id] as const]));
-  const known = new Map([...nodeIdsByAddress, ...named]);
+  const mismatched = unresponsive.flatMap(({ client, hasTlsMismatch }) =>
+    hasTlsMismatch === true ? client : [],
+  );
+  const remembered = members.flatMap(({ id, lastClient = '' }) =>
+    mismatched.includes(lastClient) ? [[lastClient, id] as const] : [],
+  );
+  const known = new Map([...remembered, ...nodeIdsByAddress, ...named]);
+  // Forwarded ports cannot be matched to members, but there may be one that responds for each of them.
+  const hasTlsMismatch = mismatched.length >= ids.length;
   const others = unresponsive.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = unresponsive.find(({ client }) => known.get(client) === id);
@@ -321,6 +344,6 @@ function buildMissingMemberReports(
     if (found !== undefined) return { ...found, id };
     const tried = others.map(({ client, error }) => `${client} ${error}`).join(', ');
     const error = `no other node is connected to it${tried === '' ? '' : ` (tried ${tried})`}`;
-    return { id, client: '', status: null, error };
+    return { id, client: '', status: null, error, hasTlsMismatch };
   });
 }

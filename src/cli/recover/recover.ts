@@ -7,11 +7,12 @@ import { sleep } from '../../base/wait.ts';
 import type { RecoveryAssessment } from '../../server/restore/recovery/assessment.ts';
 import { type RecoveryOptions, recover } from '../../server/restore/recovery/procedure.ts';
 import type { RecoveryRequest } from '../../server/restore/recovery/steps.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
-import type { ConnectionSettings } from '../cluster/connection.ts';
+import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
+import { isTlsMismatch } from '../cluster/tls-mismatch.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { printAssessment, printResult } from './print-recovery.ts';
@@ -92,6 +93,11 @@ export async function sendRecoveryRequest(
     return await nodeClient(connection).call('recover', params, { node: client, timeoutMs });
   } catch (error) {
     if (!QuorateError.is(error) || requestFailureKind(error) === 'malformed') throw error;
+    if (await isTlsMismatch(error, client, timeoutMs)) {
+      const how = isSecure(connection) ? 'without' : 'with';
+      const hint = `its cluster may be serving: run quorate status ${how} --tls, and see docs/operate/security.md#enable-tls`;
+      throw errorWithHint('RECOVERY_REJECTED', `the node at ${client} is running ${how} TLS`, hint);
+    }
     // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as
     // lost. Nor must a node whose proxy has responded without passing the request on.
     const isIntercepted = isProxyError(error) && error.outcome === 'not-applied';

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
 import type { Cancel, Clock } from '../../base/clock.ts';
+import { TLS_REQUIRED } from '../../wire/tls-failures.ts';
 import { formatRawRejection } from './rejections.ts';
 
 interface PendingTlsHandshake {
@@ -84,5 +85,5 @@ function remoteEndpointKey({ remoteAddress, remotePort }: Socket): string {
 const TLS_REQUIRED_RESPONSE = formatRawRejection({
   status: 426,
   code: 'PROTOCOL_MISMATCH',
-  message: 'this port requires TLS: connect with quorates:// or https://',
+  message: TLS_REQUIRED,
 });

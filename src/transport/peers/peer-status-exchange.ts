@@ -8,6 +8,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerStatus } from '../../wire/messages/peer-protocol.ts';
+import { TLS_REQUIRED } from '../../wire/tls-failures.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { DialedSocket } from '../sockets/frame-socket.ts';
 import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
@@ -58,9 +59,9 @@ export function exchangePeerStatus(
     sockets.add(socket);
     socket.on('error', onEnd);
     socket.on('close', onEnd);
-    socket.on('unexpected-response', (_request, { statusCode }) => {
-      // A node that rejects this node's certificate runs.
-      if (statusCode === 401 && sockets.has(socket)) finish('busy');
+    socket.on('unexpected-response', (_request, { statusCode, statusMessage }) => {
+      // A node that rejects this node's certificate, or its lack of TLS, runs.
+      if ((statusCode === 401 || statusMessage === TLS_REQUIRED) && sockets.has(socket)) finish('busy');
       else onEnd();
     });
     socket.on('open', () => {

@@ -69,7 +69,7 @@ async function askFormerAddress(
     if (report === null || report.clusterId === null || source.clusterId === null) return report;
     return clustersOf(report).some((id) => clustersOf(source).includes(id)) ? report : null;
   } catch (error) {
-    if (!QuorateError.is(error)) throw error;
+    if (!QuorateError.is(error) || error.code === 'RECOVERY_REJECTED') throw error;
     if (error.code === 'PROTOCOL_MISMATCH') return null;
     // No flag skips such a node: it may belong to a majority that has revoked these credentials.
     const hint = `${source.id} accepts this command, but the node at ${client} does not, and may have different access rules. Use credentials that both accept, or stop that node`;
