@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFailed, test } from 'vitest';
 
+import { codeBelow } from '../process/cli/operations/page.ts';
 import { linesOf, run } from '../support/engine/command.mjs';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { findProgram } from '../support/engine/system-packages.mjs';
@@ -42,6 +43,17 @@ test('the compose file starts three healthy nodes with TLS, each of which has on
     const issuer = (await compose('ps', '--all', '--quiet', 'certs')).trim();
     await run('docker', ['cp', `${issuer}:/ca/client`, path.join(dir, 'certs')]);
     expect(await readdir(path.join(dir, 'certs'))).toContain('tls.key');
+
+    const [restart = ''] = codeBelow(['cluster/README.md'], 'Restart or upgrade a container', 'sh');
+    const script = restart
+      .replaceAll('docker compose -f cluster/compose.yaml', `${program} -p ${project} -f ${file}`)
+      .replaceAll('--rm', '--rm -T')
+      .replace('sleep 20', 'true');
+    for (const action of ['restart n3', 'up --detach --no-deps n3']) {
+      await waitFor(action, () => run('sh', ['-c', script.replace('restart n3', action)]));
+    }
+    await compose('stop', 'n2');
+    await expect(run('sh', ['-c', script])).rejects.toThrow('unhealthy');
   } finally {
     logs = await compose('logs', '--tail=30');
     await compose('down', '--volumes', '--remove-orphans');

@@ -48,7 +48,8 @@ A problem that several nodes share is one finding, and \`nodes\` lists all of th
 
 \`quorate status\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
 disappear within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes
-that the table marks.
+that the table marks. With \`--without n3\`, it asks whether n3 may be stopped or erased: the other voters must be a majority, be connected to each other,
+and have none of those causes and no \`replication-lag\`.
 
 ## The next start
 

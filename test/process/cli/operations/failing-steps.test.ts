@@ -25,8 +25,8 @@ const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
 const TIMEOUT_MS = 300_000;
 
-/** The operator presses Ctrl-C when a loop begins to wait. */
-const CTRL_C = 'sleep() { exit 130; }';
+/** The operator presses Ctrl-C when a loop begins to wait, but not during the pause between nodes. */
+const CTRL_C = 'sleep() { [ $1 = 20 ] || exit 130; }';
 /** Every write to a file fails. */
 const DISK_FULL = 'ulimit -f 0';
 /** The connection breaks at the end of a copy, so the files look plausible. */
@@ -96,6 +96,8 @@ test('maintenance deletes nothing and stops no node after a failed step', {
   await kill(site, N2);
   await expectNoRestart('an upgrade while a node is down', 'Rolling upgrade', '');
   await expectNoRestart('a restart while a node is down', 'Restart a node', '');
+  await expectNoRestart('a new disk while a node is down', 'Replace a disk', '');
+  await expectNoRestart('a larger heap while a node is down', 'Memory is full', '');
 
   // Without n3, the remaining members would have no quorum.
   const removal = blocks('Remove a node').map((code) => code.replaceAll('n4', 'n3').replace('10.0.0.5', N3));

@@ -34,6 +34,7 @@ const PAGES = [
 /** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
 const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 const TEN_LINES = 'Try it in ten lines';
+const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS']);
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
 const UNTIL_HEALTHY = 'until quorate status --check; do sleep 1; done';
@@ -56,7 +57,7 @@ class Operator {
   readonly site: Site;
   readonly unused = new Set(
     PAGES.flatMap(blocksOf).flatMap(({ heading, language, code }) =>
-      language === 'sh' && heading !== TEN_LINES ? [code] : [],
+      language === 'sh' && !TESTED_SEPARATELY.has(heading) ? [code] : [],
     ),
   );
 
@@ -76,7 +77,12 @@ class Operator {
       const tolerant = adapt(code)
         .replaceAll(BACKUP_JOB, '')
         .replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
-      out += await this.site.type(tolerant.replaceAll(`root@${N3}`, `root@${node}`));
+      const commands = tolerant
+        .replaceAll(`root@${N3}`, `root@${node}`)
+        .replace('--check --without n3', `--check --without n${node.at(-1)}`);
+      const type = (): Promise<string> => this.site.type(commands);
+      // The pages say to repeat a step whose check fails, as it does during an election.
+      out += await (code.includes('--check --without') ? waitFor(heading, type) : type());
       this.unused.delete(code);
     }
     return out;
@@ -125,7 +131,7 @@ test('the first example of the security page gives each of three clients only it
   await expect(app.put('other', 'key')).rejects.toMatchObject(denied);
   await using backup = await connect(endpoints, { tls: path.join(certs, 'backup'), ...PATIENT });
   await expect(backup.delete('app/greeting')).rejects.toMatchObject(denied);
-  const asBoard = 'curl --silent --cacert certs/ca.crt --oauth2-bearer "$(cat board.token)"';
+  const asBoard = 'curl --noproxy "*" --silent --cacert certs/ca.crt --oauth2-bearer "$(cat board.token)"';
   expect(await site.type(`${asBoard} https://127.0.0.1:7400/v1/kv/app/greeting`)).toContain(denied.code);
 });
 
@@ -145,6 +151,16 @@ test('the text of the steps names only commands that are in a block', () => {
   expect(blocks.filter(({ language, code }) => language !== 'sh' && /^\$ /mu.test(code))).toEqual([]);
 });
 
+test('every routine block pauses and checks before it stops a member', () => {
+  const stops = RUNBOOKS.flatMap(blocksOf).filter(({ code }) =>
+    /systemctl (?:stop|restart) quorate(?!-)/u.test(code),
+  );
+  expect(stops).not.toEqual([]);
+  for (const { code } of stops) {
+    expect(code).toContain('sleep 20 &&\nquorate status --check --without n3 &&\nssh');
+  }
+});
+
 async function install(operator: Operator): Promise<void> {
   for (const address of ADDRESSES) await operator.site.newMachine(address);
   for (const step of [0, 1]) await operator.follow('Install', { step });
@@ -159,7 +175,7 @@ async function install(operator: Operator): Promise<void> {
   for (const step of [0, 1]) {
     await operator.follow('Set up Prometheus', { pages: ['docs/operate/monitoring.md'], step });
   }
-  const scrape = `curl -fsS --cacert certs/ca.crt --oauth2-bearer "$(cat token)" https://${N1}:7400/metrics`;
+  const scrape = `curl --noproxy "*" -fsS --cacert certs/ca.crt --oauth2-bearer "$(cat token)" https://${N1}:7400/metrics`;
   expect(await waitFor('the token on n1', () => operator.site.type(scrape))).toContain('quorate_has_leader');
 }
 
@@ -185,13 +201,14 @@ async function secure(operator: Operator): Promise<void> {
     await site.type('touch quorate-0.4.0.tgz');
     await operator.follow('Rolling upgrade', { node: N2 });
     await enlargeHeap(operator);
+    await replaceDisk(operator);
   } finally {
     await writer.stop();
   }
   expect(writer.failures).toEqual([]);
   expect(await db.count({ prefix: 'steady/' })).toBe(writer.acknowledged.size);
 
-  const rejected = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
+  const rejected = `curl --noproxy "*" --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
   expect(await site.type(rejected)).toContain('PERMISSION_DENIED');
   await waitFor('the rejection in the audit trail', async () =>
     (await operator.follow('Audit log')).includes('"principal":"user:app"') ? true : undefined,
@@ -204,6 +221,12 @@ async function enlargeHeap(operator: Operator): Promise<void> {
   await operator.site.type(UNTIL_HEALTHY);
   const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
   expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
+}
+
+async function replaceDisk(operator: Operator): Promise<void> {
+  await operator.follow('Replace a disk');
+  await operator.site.type(`ssh root@${N3} 'rm -r /var/lib/quorate/*; systemctl start quorate'`);
+  await operator.site.type(UNTIL_HEALTHY);
 }
 
 async function makeRoom(operator: Operator): Promise<void> {
@@ -237,7 +260,7 @@ async function undoDeletion(operator: Operator): Promise<void> {
 async function changeCertificates(operator: Operator): Promise<void> {
   const { site } = operator;
   const appGets = async (code: string): Promise<void> => {
-    const request = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/app/none`;
+    const request = `curl --noproxy "*" --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/app/none`;
     await waitFor(code, async () => ((await site.type(request)).includes(code) ? true : undefined));
   };
   await appGets('NOT_FOUND');

@@ -43,7 +43,7 @@ export const IMITATED: Readonly<Record<string, string>> = {
     unit="$root/etc/systemd/system/quorate.service"
     start() {
       flock --nonblock 9 || return 0
-      environment=$(cat "$unit" "$unit".d/*.conf 2>/dev/null | sed -n 's/^Environment=//p')
+      environment=$(cat "$unit" "$unit".d/*.conf 2>/dev/null | sed -n 's/^Environment=//p' | ${LOCALIZE})
       command=$(sed -n 's/^ExecStart=//p' "$unit" | ${LOCALIZE})
       env $environment $command </dev/null >>"$root/journal" 2>&1 &
       echo $! >"$root/pid"

@@ -16,6 +16,13 @@ const MACHINE_DIRECTORIES = ['home', 'etc/systemd/system', 'var/lib/quorate', 'v
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 /** Replaces the file in one step, because commands that run at the same time may be reading it. */
 const KEEP_VARIABLES = 'export -p >../exported.$$ && mv ../exported.$$ ../exported';
+/** No procedure may depend on these. Nothing listens at the address of the proxy. */
+const PLATFORM_VARIABLES = {
+  CDPATH: '.',
+  NODE_USE_ENV_PROXY: '1',
+  http_proxy: 'http://127.0.0.1:9',
+  https_proxy: 'http://127.0.0.1:9',
+};
 
 /**
  * The terminal of an operator, and machines that are directories with loopback addresses of their own. Needs
@@ -84,6 +91,7 @@ export class Site {
       SITE: path.join(this.#dir, 'machines'),
       // A busy machine can need longer than the default.
       QUORATE_TIMEOUT: '30s',
+      ...PLATFORM_VARIABLES,
     };
     const shell = spawn('bash', ['-ec', script], { cwd: this.home, env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#leftovers.addProcess(shell.pid);
