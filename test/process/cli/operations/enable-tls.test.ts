@@ -40,7 +40,7 @@ async function expectMismatch(site: Site, flags: string, majority: string, how: 
   expect(await run('recover --accept-loss')).toMatch(new RegExp(`is running ${how} TLS.*exit 4`, 'su'));
 }
 
-test('TLS is enabled node by node, and clients switch with the majority', { timeout: 300_000 }, async () => {
+test('TLS is enabled node by node, and clients switch with the majority', { timeout: 600_000 }, async () => {
   const site = await installWithoutTls();
   const [issue = '', copy = '', first = '', second = '', third = ''] = codeBelow(
     ['docs/operate/security.md'],

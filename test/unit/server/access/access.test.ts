@@ -19,6 +19,7 @@ import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import { ClientGate } from '../../../../src/server/protocols/client-gate.ts';
 import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
+import { exchangePeerStatus } from '../../../../src/transport/peers/peer-status-exchange.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
@@ -28,6 +29,7 @@ import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts
 import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 import { ScriptedNode } from '../../client/scripted-node.ts';
+import { PEER_MESSAGES } from '../../wire/samples.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import { until } from '../../transport/test-node.ts';
 
@@ -181,6 +183,14 @@ test('a client without TLS gets a response that the port requires TLS', async ()
     expect(response.statusCode).toBe(426);
     expect(await text(response)).toContain('this port requires TLS');
   }
+});
+
+test('a survivor without TLS counts a peer that requires TLS as running', async () => {
+  const peer = { id: 'n1', address: ports.peer.address };
+  const outcome = await new Promise((resolve) => {
+    exchangePeerStatus({ maxFrameBytes: 1_024 }, peer, PEER_MESSAGES.peerStatus, resolve);
+  });
+  expect(outcome).toBe('busy');
 });
 
 test('an outgoing connection that reaches the wrong node is closed before anything is sent', async () => {
