@@ -68,6 +68,17 @@ backup:
     limits: { memory: 2Gi }
   # Merged into the pod template, whose container is named "backup". A sidecar can mount the volume "backups".
   podTemplate: {}
+  # A sidecar that copies the backups to object storage, with rclone.conf from the Secret NAME-upload.
+  # See "Off-site backups" in docs/operate/backup.md.
+  upload:
+    enabled: false
+    image: { repository: docker.io/rclone/rclone, tag: "1.73.3" }
+    intervalSeconds: 300
+    # Must be long enough to upload one snapshot.
+    timeoutSeconds: 1800
+    resources:
+      requests: { cpu: 100m, memory: 256Mi }
+      limits: { memory: 1Gi }
 
 drill:
   enabled: false

@@ -139,6 +139,21 @@ lists in $keys are matched by that key. Helm's own merge would replace the chart
 {{- end -}}
 {{- end }}
 
+{{/*
+An image reference. Takes (list $ IMAGE), where IMAGE has a repository and a tag. global.imageRegistry replaces the
+repository's registry. As in Docker, that is its first component if it contains a dot or a colon, or is localhost.
+*/}}
+{{- define "quorate.image" -}}
+{{- $repository := (last .).repository -}}
+{{- with ((first .).Values.global).imageRegistry -}}
+  {{- $prefix := printf "%s/" (trimSuffix "/" .) -}}
+  {{- if not (hasPrefix $prefix $repository) -}}
+    {{- $repository = print $prefix (regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" $repository "") -}}
+  {{- end -}}
+{{- end -}}
+"{{ $repository }}:{{ (last .).tag | toJson | trimAll "\"" }}"
+{{- end }}
+
 {{/* The fields that all containers share. */}}
 {{- define "quorate.container" -}}
 {{- $repository := required "image.repository is required: build cluster/Dockerfile and push it to your registry" .Values.image.repository -}}

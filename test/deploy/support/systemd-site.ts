@@ -67,6 +67,12 @@ export class SystemdSite implements AsyncDisposable {
     await waitFor(`ssh to ${address}`, () => this.type(`ssh root@${address} true`));
   }
 
+  /** Destroys a machine with its disk. Its address can then be added again. */
+  async removeMachine(address: string): Promise<void> {
+    await run('docker', ['rm', '--force', '--volumes', `${this.#name}-${address}`]);
+    await this.type(`ip address delete ${address}/32 dev lo; ssh-keygen -R ${address}`);
+  }
+
   /** Runs commands in the terminal, with `input` as the operator's answers. Rejects if a command fails. */
   async type(commands: string, input = ''): Promise<string> {
     return await this.on(TERMINAL, commands, input);

@@ -68,6 +68,18 @@ test('a restore can read an existing backup volume while scheduled backups are d
   expect(text).toContain('claimName: old');
 });
 
+test('the upload sidecar has the rclone options of the systemd unit, and uses the global registry', async () => {
+  const unit = await readFile(path.join(CHART, '../systemd/quorate-upload.service'), 'utf8');
+  const [options = 'missing'] = /offsite: .*\\\n.*/u.exec(unit) ?? [];
+
+  const text = await render(ALL_PODS, '--set=backup.upload.enabled=true,global.imageRegistry=mirror.example');
+
+  expect(text.replaceAll(/\s+/gu, ' ')).toContain(
+    `rclone copy /backups ${options.replaceAll(/\s+/gu, ' ')} &&`,
+  );
+  expect(text).toContain('image: mirror.example/rclone/rclone:');
+});
+
 test('a restore from a local file does not need the backup volume', async () => {
   const text = await render(ALL_PODS, '--show-only=templates/configmap.yaml');
 
@@ -197,6 +209,7 @@ test.each([
   ['enabled=false', 'condition: quorate.enabled'],
   ['podTemplate.containers[0].name=upload', 'containers'],
   [`nameOverride=${'x'.repeat(44)}`, 'set fullnameOverride'],
+  ['backup.upload.enabled=true', 'requires backup.enabled'],
   ['backup.enable=true', 'enable'],
   ['image.repository=', 'image.repository is required'],
   ['env.QUORATE_STANDALONE=true', 'QUORATE_STANDALONE'],

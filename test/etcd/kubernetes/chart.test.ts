@@ -6,6 +6,7 @@
  * @module-tag kubernetes
  * @module-tag kubelets
  * @module-tag helm
+ * @module-tag object-storage
  * @module-tag prometheus
  */
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -17,11 +18,12 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
-import { QUORATE_IMAGE } from './support/images.ts';
+import { QUORATE_IMAGE, writeRcloneImage } from './support/images.ts';
 import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
 import { networkOfFile } from './support/network.ts';
 import { Runbook } from './support/runbook.ts';
 import { Store } from './support/store.ts';
+import { expectUploadToBucket } from './support/upload.ts';
 
 const NODES = 'app.kubernetes.io/component=node';
 const UPGRADE = 'helm upgrade quorate cluster/helm --reset-then-reuse-values';
@@ -59,6 +61,7 @@ let machines: readonly SupervisedProcess[];
 let original: { readonly clusterId: string; readonly keys: string };
 
 beforeAll(async () => {
+  await writeRcloneImage(network().path('images'));
   plane = await ControlPlane.plan(network());
   await plane.startApiServer(await Store.start(network(), { kind: 'quorate', nodes: 1 }));
   [machines] = await Promise.all([startMachines(network(), plane, 5), plane.startControllers()]);
@@ -252,6 +255,11 @@ test('scheduled backups run under access rules, and old ones are deleted', async
   await runbook.shell(`${UPGRADE} --set backup.every=6h --set backup.keep=28`);
   await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
   await runbook.follow('Back up');
+  await expectNoFailedCall();
+});
+
+test('the sidecar uploads restorable backups, and is unready while the object storage hangs', async () => {
+  await expectUploadToBucket(network(), runbook);
   await expectNoFailedCall();
 });
 

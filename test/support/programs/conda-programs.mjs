@@ -54,6 +54,13 @@ export const CLIENTS_OF_ETCD = {
   programs: ['vault', 'coredns', 'traefik'],
 };
 
+/** An S3-compatible server, its admin client, and the newest rclone. @type {CondaPrograms} */
+export const OBJECT_STORAGE = {
+  name: 'object-storage',
+  packages: ['minio-server', 'minio-client', 'rclone'],
+  programs: ['minio', 'mc', 'rclone'],
+};
+
 /** Installs `cluster/helm`. @type {CondaPrograms} */
 export const HELM = { name: 'helm', packages: ['kubernetes-helm=4'], programs: ['helm'] };
 

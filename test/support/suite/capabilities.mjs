@@ -33,7 +33,13 @@ import {
 } from '../engine/system-packages.mjs';
 import { MemoryLimit } from '../harness/memory-limit.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
-import { CLIENTS_OF_ETCD, HELM, KUBERNETES, provideFromConda } from '../programs/conda-programs.mjs';
+import {
+  CLIENTS_OF_ETCD,
+  HELM,
+  KUBERNETES,
+  OBJECT_STORAGE,
+  provideFromConda,
+} from '../programs/conda-programs.mjs';
 import { GO } from '../programs/go-programs.mjs';
 import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
 import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.mjs';
@@ -137,6 +143,15 @@ const TABLE = {
       { program: 'dropbear', packages: ['dropbear-bin'] },
       { program: '/usr/lib/sftp-server', packages: ['openssh-sftp-server'] },
     ],
+    onlyFull: true,
+  },
+  'object-storage': {
+    offers: "off-site backups: Debian's rclone, and MinIO and the newest rclone in a cache directory",
+    programs: [
+      { program: 'rclone', packages: ['rclone'] },
+      { program: 'busybox', packages: ['busybox'] },
+    ],
+    download: async () => await provideFromConda(OBJECT_STORAGE),
     onlyFull: true,
   },
   haproxy: { offers: 'a load balancer in front of the nodes', programs: [HAPROXY], onlyFull: true },

@@ -10,6 +10,7 @@ import { copyFiles, programFiles } from '../../../../src/testing/containers/imag
 import { run } from '../../../support/engine/command.mjs';
 import { filesOfImage } from '../../../support/engine/node-image.mjs';
 import { findProgram } from '../../../support/engine/system-packages.mjs';
+import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.mjs';
 
 export const QUORATE_IMAGE = `registry.example.com/quorate:${packageJson.version}`;
 /** The first process of a pod, which only keeps its namespaces. */
@@ -49,6 +50,20 @@ async function configOfDockerfile(): Promise<object> {
     Entrypoint: JSON.parse(wordsOf('ENTRYPOINT').join(' ')),
     Cmd: JSON.parse(wordsOf('CMD').join(' ')),
   };
+}
+
+/** Writes `rclone.tar`, which replaces the upload sidecar's image. Like that image, it has BusyBox's shell. */
+export async function writeRcloneImage(dir: string): Promise<void> {
+  const root = path.join(dir, 'rclone/root');
+  const rclone = path.join(await provideFromConda(OBJECT_STORAGE), 'rclone');
+  await copyFiles(await programFiles('rclone', rclone), root);
+  await copyFiles(await programFiles('busybox', findProgram('busybox') ?? 'busybox'), root);
+  for (const name of ['sh', 'rm', 'sleep', 'test', 'timeout', 'touch']) {
+    await symlink('busybox', path.join(root, 'usr/local/bin', name));
+  }
+  const values = await readFile(path.join(ROOT, 'cluster/helm/values.yaml'), 'utf8');
+  const [, repository, tag] = /repository: (\S+rclone), tag: "(.+)"/u.exec(values) ?? [];
+  await writeArchive(path.dirname(root), `${repository}:${tag}`, { Env: ['PATH=/usr/local/bin'] });
 }
 
 /** Packs `DIRECTORY/root` as the only layer into `DIRECTORY.tar`, in the format of `docker save`. */

@@ -33,6 +33,8 @@ const PAGES = [
 ];
 /** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
 const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
+/** test/deploy/offsite-backup.test.ts and the chart test run the blocks below these headings. */
+const OFF_SITE = /^(?:Configure the bucket|Upload (?:with|on) |Download the backups|Rebuild the site )/u;
 const TEN_LINES = 'Try it in ten lines';
 const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS']);
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
@@ -57,7 +59,7 @@ class Operator {
   readonly site: Site;
   readonly unused = new Set(
     PAGES.flatMap(blocksOf).flatMap(({ heading, language, code }) =>
-      language === 'sh' && !TESTED_SEPARATELY.has(heading) ? [code] : [],
+      language === 'sh' && !TESTED_SEPARATELY.has(heading) && !OFF_SITE.test(heading) ? [code] : [],
     ),
   );
 
