@@ -25,7 +25,7 @@ const BACKUPS = '/var/lib/quorate-backup';
 const CONFIG = '/etc/quorate-backup/rclone.conf';
 const INSTALLATION = codeBelow(['docs/operate/install.md'], 'Install', 'sh');
 /** Not a guarantee, only a timeout: npm installs the package on five machines. */
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 1_200_000;
 const WAIT_TIMEOUT_MS = 120_000;
 vi.setConfig({ testTimeout: TIMEOUT_MS, hookTimeout: TIMEOUT_MS });
 
