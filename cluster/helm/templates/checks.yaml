@@ -17,6 +17,15 @@
 {{- fail "env.QUORATE_REQUIRE_CLIENT_CERTIFICATE requires metrics.enabled=true, because the kubelet's probes have no client certificate" }}
 {{- end }}
 
+{{- /* A user who replaces the preStop hook also decides how long it needs. */}}
+{{- $default := include "quorate.nodePod" . }}
+{{- $spec := (include "quorate.override" (list $default .Values.podTemplate) | fromYaml).spec }}
+{{- $hasDefaultHook := deepEqual ((first $spec.containers).lifecycle).preStop (first (fromYaml $default).spec.containers).lifecycle.preStop }}
+{{- $graceSeconds := dig "terminationGracePeriodSeconds" 30 $spec | int }}
+{{- if and $hasDefaultHook (lt $graceSeconds 30) }}
+{{- fail (printf "terminationGracePeriodSeconds is %d: set at least 30, because a node waits 20 seconds before it transfers leadership" $graceSeconds) }}
+{{- end }}
+
 {{- /* With three of five voters left, the next restart would lose quorum. A removed member is not ready. */}}
 {{- range untilStep (int .Values.replicas) 5 1 }}
 {{- $name := printf "%s-%d" $fullname . }}

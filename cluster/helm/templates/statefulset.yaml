@@ -27,7 +27,8 @@ metadata:
   {{- include "quorate.podMetadata" (list . "node") | nindent 2 }}
 spec:
   {{- include "quorate.pod" . | nindent 2 }}
-  terminationGracePeriodSeconds: 60
+  # Includes the 20 seconds of the preStop hook. restore.sh waits two minutes for the pods to stop.
+  terminationGracePeriodSeconds: 80
   {{- include "quorate.placement" (list . "node") | nindent 2 }}
   containers:
     - name: quorate
@@ -70,9 +71,11 @@ spec:
         periodSeconds: 2
         timeoutSeconds: 2
       lifecycle:
-        # Lets the Service stop routing new clients here. SIGTERM then transfers leadership.
+        # Keeps serving while the clients of the previously restarted node reconnect, or they could lose their locks.
+        # SIGTERM then transfers leadership. minReadySeconds would not delay a drain, and the sleep action needs
+        # Kubernetes 1.30. NODE_OPTIONS is cleared because an injected agent could fail the hook, or keep it running.
         preStop:
-          exec: { command: [node, -e, "setTimeout(() => {}, 3_000)"] }
+          exec: { command: [/usr/bin/env, NODE_OPTIONS=, node, -e, "setTimeout(() => {}, 20_000)"] }
       resources: {{ toJson .Values.resources }}
       volumeMounts:
         - { name: data, mountPath: /data }
