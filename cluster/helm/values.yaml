@@ -5,11 +5,16 @@ enabled: true
 nameOverride: ""
 fullnameOverride: ""
 
+# The chart reads no other global values.
+global:
+  imageRegistry: "" # Replaces the registry of the chart's images, but not of those in a podTemplate.
+  imagePullSecrets: [] # Added to image.pullSecrets.
+
 image:
   repository: "" # Required. Build the image from cluster/Dockerfile.
-  tag: "" # Defaults to the chart's appVersion.
+  tag: "" # Required. With a default, a repair from a newer chart would also upgrade the nodes.
   pullPolicy: ""
-  pullSecrets: [] # For example, [{ name: registry }].
+  pullSecrets: [] # For example, [registry] or [{ name: registry }].
 
 # 3 or 5. Changing it also requires `quorate member add` or `quorate member remove`.
 replicas: 3

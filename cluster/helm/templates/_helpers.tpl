@@ -73,7 +73,11 @@ serviceAccountName: {{ quote . }}
 {{- end }}
 {{- end }}
 securityContext: {{ toJson $context }}
-imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+{{- $secrets := list }}
+{{- range concat ((.Values.global).imagePullSecrets | default list) (.Values.image.pullSecrets | default list) }}
+{{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) }}
+{{- end }}
+imagePullSecrets: {{ uniq $secrets | toJson }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- end }}
@@ -156,8 +160,9 @@ repository's registry. As in Docker, that is its first component if it contains 
 
 {{/* The fields that all containers share. */}}
 {{- define "quorate.container" -}}
-{{- $repository := required "image.repository is required: build cluster/Dockerfile and push it to your registry" .Values.image.repository -}}
-image: "{{ $repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}"
+{{- $_ := required "image.repository is required: build cluster/Dockerfile and push it to your registry" .Values.image.repository -}}
+{{- $_ := required (printf "image.tag is required: set the version that the cluster runs, or %s for a new cluster" .Chart.AppVersion) .Values.image.tag -}}
+image: {{ include "quorate.image" (list . .Values.image) }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
