@@ -39,8 +39,9 @@ podTemplate: {}
 # These apply to all pods.
 nodeSelector: {}
 tolerations: []
-podLabels: {}
-podAnnotations: {}
+# The nodes have their own mutual TLS. A service mesh's proxy could exit while a stopping node still serves, or keep a drill from completing.
+podLabels: { sidecar.istio.io/inject: "false" }
+podAnnotations: { linkerd.io/inject: disabled }
 serviceAccount: { create: false, name: "", annotations: {} }
 # On OpenShift, the three default IDs are omitted.
 podSecurityContext:

@@ -55,7 +55,9 @@ storageClassName: {{ quote . }}
 {{- define "quorate.podMetadata" -}}
 {{- $values := (first .).Values -}}
 labels: {{ merge (include "quorate.labels" . | fromYaml) ($values.podLabels | default dict) | toJson }}
-annotations: {{ toJson $values.podAnnotations }}
+{{- /* Otherwise kubectl exec and kubectl logs select the first container, which can be an injected sidecar. */}}
+{{- $container := get (dict "node" "quorate" "trial-restore" "restore") (last .) | default (last .) }}
+annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" $container) ($values.podAnnotations | default dict) | toJson }}
 {{- end }}
 
 {{/* The fields that all pods share. */}}
