@@ -16,12 +16,62 @@ import { HELM, provideFromConda } from '../../support/programs/conda-programs.mj
 const CHART = path.resolve(import.meta.dirname, '../../../cluster/helm');
 const RULES = path.join(CHART, '../prometheus/quorate.rules.yml');
 const GUIDE = path.join(CHART, '../../docs/operate/kubernetes.md');
-const RELEASE = ['kv', CHART, '--namespace=prod', '--set=image.repository=quorate'];
+const RELEASE = ['kv', CHART, '--namespace=prod', '--set=image.repository=quorate,image.tag=v1'];
 const NODES = '--show-only=templates/statefulset.yaml';
 const ALL_PODS = '--set=replicas=5,backup.enabled=true,drill.enabled=true';
+/** The nodes, the backup, the drill, and three for a restore. */
+const POD_TEMPLATES = 6;
+const IMAGES = /(?<=image: "?)[^"\s]+/gu;
 
-test("the default image tag is the package's version", async () => {
-  expect(await render()).toContain(`image: quorate:${packageJson.version}\n`);
+test("the chart has no default image tag, and it and the guide suggest the package's version", async () => {
+  await expect(helm('template', CHART, '--set=image.repository=quorate')).rejects.toThrow(
+    `${packageJson.version} for a new cluster`,
+  );
+  expect(await readFile(GUIDE, 'utf8')).toContain(`image.tag=${packageJson.version},`);
+});
+
+test.each([
+  ['mirror.example', 'quorate', 'mirror.example/quorate'],
+  ['mirror.example/', 'team/quorate', 'mirror.example/team/quorate'],
+  ['mirror.example', 'registry.example/team/quorate', 'mirror.example/team/quorate'],
+  ['mirror.example', 'localhost/quorate', 'mirror.example/quorate'],
+  ['mirror:5000/cache', 'registry:5000/quorate', 'mirror:5000/cache/quorate'],
+  ['mirror.example/cache', 'mirror.example/cache/quorate', 'mirror.example/cache/quorate'],
+])('the global registry %s turns %s into %s in every pod', async (registry, repository, expected) => {
+  const text = await render(ALL_PODS, `--set=global.imageRegistry=${registry},image.repository=${repository}`);
+
+  expect(text.match(IMAGES)).toEqual(Array(POD_TEMPLATES).fill(`${expected}:v1`));
+});
+
+test("every pod gets the global and the chart's pull secrets once, from either list form", async () => {
+  const text = await render(
+    ALL_PODS,
+    '--set-json=global.imagePullSecrets=["pull-a",{"name":"pull-b"}]',
+    '--set-json=image.pullSecrets=[{"name":"pull-a"},"pull-c"]',
+  );
+
+  expect(text.match(/(?<=name"?: ?"?pull-)\w/gu)?.join('')).toBe('abc'.repeat(POD_TEMPLATES));
+});
+
+test('every pod names its default container', async () => {
+  const names = (await render(ALL_PODS)).match(/(?<=default-container"?: ?"?)\w+/gu);
+
+  expect(names?.toSorted()).toEqual(['backup', 'drill', 'quorate', 'restore', 'restore', 'restore']);
+});
+
+test('the preStop hook does not load an agent from NODE_OPTIONS', async () => {
+  const [hook = ''] = /(?<=preStop:\s+exec:\s+command:\n)(?: +- .*\n)+/u.exec(await render(NODES)) ?? [];
+  const [program = '', ...args] = hook.replace('20_000', '0').match(/(?<=- ).*/gu) ?? [];
+
+  expect(await run(program, args, { env: { NODE_OPTIONS: '--require=/missing-agent' } })).toBe('');
+});
+
+test('a short grace period is accepted only with another preStop hook', async () => {
+  const grace = '--set=podTemplate.spec.terminationGracePeriodSeconds=15';
+  const containers = [{ name: 'quorate', lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } } }];
+
+  await expect(render(grace)).rejects.toThrow('set at least 30');
+  await render(grace, `--set-json=podTemplate.spec.containers=${JSON.stringify(containers)}`);
 });
 
 test('the release has no hook, Job or init container that could bootstrap or restore a cluster', async () => {
@@ -163,7 +213,7 @@ test("the guide's pod templates add a sidecar after the backup container, and a 
   expect(await render(`--values=${file}`, NODES)).toContain('priorityClassName: databases');
 });
 
-test('two subcharts share no name or selector with each other or their parent, and a third is disabled', async () => {
+test('two subcharts share their parent’s global values but no name or selector, and a third is disabled', async () => {
   const parent = await temporaryDirectory();
   const dependencies = ['locks', 'jobs', 'unused'].map((alias) => ({
     name: 'quorate',
@@ -171,7 +221,8 @@ test('two subcharts share no name or selector with each other or their parent, a
     alias,
     condition: `${alias}.enabled`,
   }));
-  const common = { image: { repository: 'quorate' }, backup: { enabled: true }, enabled: true };
+  const common = { image: { repository: 'quorate', tag: 'v1' }, backup: { enabled: true }, enabled: true };
+  const global = { imageRegistry: 'mirror.example', imagePullSecrets: ['pull-a'], unrelated: true };
   await cp(CHART, path.join(parent, 'charts/quorate'), { recursive: true });
   await writeFile(
     path.join(parent, 'Chart.yaml'),
@@ -179,7 +230,7 @@ test('two subcharts share no name or selector with each other or their parent, a
   );
   await writeFile(
     path.join(parent, 'values.yaml'),
-    JSON.stringify({ locks: common, jobs: common, unused: { enabled: false } }),
+    JSON.stringify({ global, locks: common, jobs: common, unused: { enabled: false } }),
   );
 
   const text = await helm('template', 'shop', parent);
@@ -187,10 +238,12 @@ test('two subcharts share no name or selector with each other or their parent, a
   const found = (pattern: RegExp): Set<string> => new Set(text.match(pattern));
   expect(found(/(?<=^ {2}name: "?)\w+(?:-\w+)?/gmu)).toEqual(new Set(['shop-locks', 'shop-jobs']));
   expect(found(/(?<=app.kubernetes.io\/name"?: ?"?)\w+/gu)).toEqual(new Set(['locks', 'jobs']));
+  expect(found(IMAGES)).toEqual(new Set(['mirror.example/quorate:v1']));
+  expect(text).toContain('- name: pull-a');
 });
 
 test('optional pod values can be null', async () => {
-  const names = ['affinity', 'podLabels', 'podTemplate', 'podSecurityContext', 'serviceAccount', 'resources'];
+  const names = ['global', 'affinity', 'podLabels', 'podAnnotations', 'podTemplate', 'podSecurityContext', 'serviceAccount', 'resources'];
 
   expect(await render(ALL_PODS, ...names.map((name) => `--set=${name}=null`))).toContain(
     'requiredDuringScheduling',
@@ -206,6 +259,8 @@ test('fullnameOverride replaces the name of the release everywhere but in its la
 
 test.each([
   ['replicas=2', 'replicas'],
+  ['clusterDomain=cluster.local.', 'clusterDomain'],
+  ['global.imagePullSecrets=mirror', 'imagePullSecrets'],
   ['enabled=false', 'condition: quorate.enabled'],
   ['podTemplate.containers[0].name=upload', 'containers'],
   [`nameOverride=${'x'.repeat(44)}`, 'set fullnameOverride'],

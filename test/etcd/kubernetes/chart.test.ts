@@ -12,13 +12,14 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 
+import packageJson from '../../../package.json' with { type: 'json' };
 import { linesOf } from '../../support/engine/command.mjs';
 import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
-import { QUORATE_IMAGE, writeRcloneImage } from './support/images.ts';
+import { QUORATE_IMAGE, SANDBOX_IMAGE, writeRcloneImage } from './support/images.ts';
 import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
 import { networkOfFile } from './support/network.ts';
 import { Runbook } from './support/runbook.ts';
@@ -29,6 +30,7 @@ const NODES = 'app.kubernetes.io/component=node';
 const UPGRADE = 'helm upgrade quorate cluster/helm --reset-then-reuse-values';
 const RESTORE = 'sh cluster/helm/restore.sh quorate';
 const PODS = '/api/v1/namespaces/store/pods';
+const RESTART_PAUSE_MS = 20_000;
 const TIMEOUT = `--timeout=${WAIT_TIMEOUT_MS}ms`;
 
 interface Pod extends ApiObject {
@@ -88,6 +90,8 @@ test('three pods wait until quorate init, through a forwarded port, bootstraps t
 
   await runbook.follow('Install', { first: 5 });
 
+  // All later procedures run from a newer clone. Its image does not exist, so a change of version fails them.
+  await runbook.shell("sed -i -E 's/^(version|appVersion):.*/\\1: 99.0.0/' cluster/helm/Chart.yaml");
   await createClientFiles();
   await startClient(['load/sdk-load.mjs']);
   await expectNoFailedCall();
@@ -97,6 +101,20 @@ test('status --check reaches every node from another namespace', async () => {
   expect(await quorate('status', '--check', '--output', 'table')).toMatch(
     /quorate-0.*quorate-1.*quorate-2/su,
   );
+});
+
+test('the diagnosis runs in the backup container, even if a sidecar was injected before it', async () => {
+  const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
+  const value = { name: 'injected', image: SANDBOX_IMAGE, securityContext };
+  const patch = [
+    { op: 'add', path: '/spec/template/spec/containers/0', value },
+    // The sidecar ignores SIGTERM.
+    { op: 'add', path: '/spec/template/spec/terminationGracePeriodSeconds', value: 5 },
+  ];
+  await kubectl('patch', 'deployment/quorate-backup', '--type=json', `--patch=${JSON.stringify(patch)}`);
+  await untilBackupPodRuns();
+
+  expect(await runbook.paste('Choose a recovery procedure')).toMatch(/3 of 3 \w+ responding/u);
 });
 
 test('the pod of the leader is deleted, and no call fails', async () => {
@@ -111,10 +129,28 @@ test('the guide does not replace two of three volumes at once', async () => {
   const before = await kubectl(...listVolumes);
   const replace = ['quorate-1', 'quorate-1,quorate-2'] as const;
 
-  const output = await runbook.paste('Replace a volume', { last: 2, replace });
+  const output = await runbook.paste('Replace a volume', { replace });
 
-  expect(output).toContain('the other pods are not a majority');
+  expect(output).toContain('not a majority');
   expect(await kubectl(...listVolumes)).toBe(before);
+});
+
+test('no volume is deleted and no rollout starts while another pod is terminating but still serves', async () => {
+  await kubectl('cordon', '--selector=kubernetes.io/hostname');
+  await kubectl('delete', 'pod/quorate-2', '--wait=false');
+  await kubectl('wait', 'pdb/quorate', '--for=jsonpath={.status.disruptionsAllowed}=0', TIMEOUT);
+
+  const [replacement, upgrade] = await Promise.all([
+    runbook.paste('Replace a volume'),
+    runbook.paste('Upgrade or change settings'),
+  ]);
+  await kubectl('uncordon', '--selector=kubernetes.io/hostname');
+
+  expect(replacement).toContain('unhealthy without quorate-1');
+  expect(upgrade).toMatch(/timed out.*poddisruptionbudgets/u);
+  await expectBoundClaims(3);
+  await untilWhole(3);
+  await expectNoFailedCall();
 });
 
 test('the leader loses its volume, and no call fails', async () => {
@@ -131,10 +167,43 @@ test('the leader loses its volume, and no call fails', async () => {
   await expectNoFailedCall();
 });
 
-test('helm upgrade replaces all pods, and no call fails', async () => {
+test('a crashing pod gets new values before the healthy pods restart, and no call fails', async () => {
+  const heading = 'Repair a crashing pod';
+  const healthy = uidsOf(await untilPods(3, isReady)).toSpliced(1, 1);
+  // The same step gives one pod an invalid setting.
+  await runbook.follow(heading, { last: 1, replace: [/--set \S+/u, '--set env.QUORATE_LOG_LEVEL=loud'] });
+  await waitFor('a crash', () => kubectl('logs', 'quorate-1', '--previous'), WAIT_TIMEOUT_MS);
+  await expect(runbook.follow(heading, { first: 2 })).rejects.toThrow('unhealthy');
+
+  await runbook.follow(heading, { last: 1, replace: [/--set \S+/u, '--set env.QUORATE_LOG_LEVEL=info'] });
+  await untilWhole(3);
+  expect(uidsOf(await untilPods(3, isReady)).toSpliced(1, 1)).toEqual(healthy);
+  await runbook.follow(heading, { first: 2 });
+
+  await untilPods(3, ({ metadata }) => !healthy.includes(metadata.uid));
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('draining two workers pauses between their nodes, and no call fails', async () => {
+  const workers = (await untilPods(3, isReady)).slice(1).map(({ spec }) => spec.nodeName);
+
+  await expectPausesBetween(['quorate-1', 'quorate-2'], async () => {
+    // The selector spares the client, which no controller would restart.
+    await runbook.follow('Drain a worker', { replace: ['WORKER', `${workers.join(' ')} --pod-selector=${NODES}`] });
+    await kubectl('uncordon', ...workers);
+  });
+
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('helm upgrade replaces all pods with a pause between them, and no call fails', async () => {
   const before = await untilPods(3, isReady);
 
-  await runbook.follow('Upgrade or change settings');
+  await expectPausesBetween(['quorate-2', 'quorate-1', 'quorate-0'], () =>
+    runbook.follow('Upgrade or change settings'),
+  );
 
   await untilPods(3, (pod) => before.every(({ metadata }) => metadata.uid !== pod.metadata.uid));
   await untilWhole(3);
@@ -180,9 +249,11 @@ test('the cluster scales to five nodes without a restart, and no call fails', as
 test('after helm rollback has left five voters on three pods, no step risks quorum, and the repair works', async () => {
   await runbook.shell('helm rollback quorate');
   await untilPods(3, isReady);
+  await untilBackupPodRuns();
 
   await expect(runbook.follow('Upgrade or change settings')).rejects.toThrow('unhealthy');
-  expect(await runbook.paste('Replace a volume', { last: 2 })).toContain('the other pods are not a majority');
+  await expect(runbook.follow('Drain a worker')).rejects.toThrow('unhealthy without quorate-1');
+  expect(await runbook.paste('Replace a volume')).toContain('unhealthy without quorate-1');
   await expectBoundClaims(5);
   await runbook.follow('Roll back a release');
 
@@ -191,6 +262,8 @@ test('after helm rollback has left five voters on three pods, no step risks quor
 });
 
 test('scaling down deletes nothing if the members could not be removed', async () => {
+  await untilBackupPodRuns();
+
   // The port is not forwarded.
   expect(await runbook.paste('Scale to three nodes', { first: 2 })).toContain('UNAVAILABLE');
 
@@ -206,8 +279,8 @@ test('the cluster scales back to three nodes without a restart, and no call fail
 
   await expect(runbook.shell(`${UPGRADE} --set replicas=3`)).rejects.toThrow('quorate-3 is still a member');
   await runbook.follow('Scale to three nodes');
-  // The guide says that the step can be repeated.
-  await runbook.follow('Scale to three nodes');
+  // The guide says that the step can be repeated without its first line.
+  await runbook.follow('Scale to three nodes', { replace: [/.*\n/u, ''] });
 
   await expectBoundClaims(3);
   await untilPods(3, (pod) => before.some(({ metadata }) => metadata.uid === pod.metadata.uid));
@@ -253,7 +326,7 @@ test('scheduled backups run under access rules, and old ones are deleted', async
     WAIT_TIMEOUT_MS,
   );
   await runbook.shell(`${UPGRADE} --set backup.every=6h --set backup.keep=28`);
-  await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
+  await untilBackupPodRuns();
   await runbook.follow('Back up');
   await expectNoFailedCall();
 });
@@ -315,7 +388,7 @@ test('a point-in-time restore succeeds after three failed attempts, and keeps th
   const undo = { replace: ['/data/before-restore/TIME', directory] } as const;
   await runbook.follow('Undo a restore', undo);
   await runbook.follow('Delete the old data after a restore');
-  expect(await runbook.paste('Undo a restore', undo)).not.toContain('saved rescued-');
+  expect(await runbook.paste('Undo a restore', undo)).not.toContain('rescued-');
 });
 
 test('no empty cluster appears after all data volumes are deleted, even after an upgrade', async () => {
@@ -372,9 +445,10 @@ test('without quorum, a failed backup keeps the previous one, and the surviving 
   await untilPods(3, (pod) => pod.status.containerStatuses?.[0]?.started === true && !isReady(pod));
   const backups = await runbook.shell('sha256sum backup-*.snapshot');
 
+  expect(await runbook.paste('Choose a recovery procedure')).toContain('no leader');
   expect(await runbook.paste('Back up')).toContain('command terminated with exit code');
-  expect(await runbook.paste('Replace a volume', { last: 2, replace: ['quorate-1', 'quorate-2'] })).toContain(
-    'timed out',
+  expect(await runbook.paste('Replace a volume', { replace: ['quorate-1', 'quorate-2'] })).toContain(
+    'unhealthy without quorate-2',
   );
 
   expect(await runbook.shell('sha256sum backup-*.snapshot')).toBe(backups);
@@ -416,12 +490,12 @@ test('the pod of a dead worker moves to another worker, with its volume', async 
   const listVolumes = (): Promise<string> => kubectl('get', 'pvc', '--output=jsonpath={..volumeName}');
   const volumes = await listVolumes();
   const replace = ['WORKER', worker] as const;
-  expect(await runbook.paste('Replace a dead worker', { last: 1, replace })).not.toContain('tainted');
+  expect(await runbook.paste('Replace a dead worker', { replace })).not.toContain('tainted');
   await machines.find(({ id }) => id === worker)?.kill9();
-  // Kubernetes still reports the dead pod as ready.
+  // Kubernetes still reports the dead pod as ready. The backup pod may have run on that worker too.
   const healthyPod = ['quorate-1', `quorate-${3 - dead}`] as const;
-  expect(await runbook.paste('Replace a volume', { last: 2, replace: healthyPod })).toContain(
-    'the other pods are not a majority',
+  expect(await runbook.paste('Replace a volume', { replace: healthyPod, withoutBackupPod: true })).toContain(
+    'unhealthy without',
   );
   await kubectl('wait', 'statefulset/quorate', '--for=jsonpath={.status.readyReplicas}=2', TIMEOUT);
 
@@ -448,7 +522,7 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
   };
   const values = {
     enabled: true,
-    image: { repository: 'registry.example.com/quorate' },
+    image: { repository: 'unreachable.example/quorate', tag: packageJson.version },
     podAntiAffinityPreset: 'soft',
     resources: { requests: { cpu: '100m' } },
     podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 1_000_680_000 },
@@ -459,7 +533,8 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
     network().path('admin/shop/Chart.yaml'),
     JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
   );
-  await writeFile(network().path('admin/shop/values.yaml'), JSON.stringify({ quorate: values }));
+  const global = { imageRegistry: 'registry.example.com', imagePullSecrets: ['mirror'] };
+  await writeFile(network().path('admin/shop/values.yaml'), JSON.stringify({ global, quorate: values }));
 
   const notes = await runbook.shell('helm install shop shop --namespace apps --render-subchart-notes');
   const commands = notes.replaceAll(/(?<=[\\|])\n/gu, '\n\t').match(/^ {2}\S.*(?:\n\t.*)*/gmu) ?? [];
@@ -483,6 +558,31 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
     'PERMISSION_DENIED',
   );
 });
+
+/**
+ * Runs an action that restarts the pods in the given order. Asserts from their logs that each node began to stop
+ * no sooner than the pause after the previous one was ready.
+ */
+async function expectPausesBetween(pods: readonly string[], restart: () => Promise<unknown>): Promise<void> {
+  const following = Promise.all(pods.slice(1).map((pod) => kubectl('logs', pod, '--timestamps', '--follow')));
+  const [oldLogs] = await Promise.all([following, restart()]);
+  for (const [index, previous] of pods.slice(0, -1).entries()) {
+    const readyAtMs = timeOfLine(await kubectl('logs', previous, '--timestamps'), '"event":"ready"');
+    const pauseMs = timeOfLine(oldLogs[index] ?? '', '"msg":"stopping"') - readyAtMs;
+    report(`the next node stopped ${milliseconds(pauseMs)} after ${previous} was ready`);
+    expect(pauseMs).toBeGreaterThanOrEqual(RESTART_PAUSE_MS);
+  }
+}
+
+/** Returns the timestamp of the first line that contains the text, or NaN. */
+function timeOfLine(log: string, text: string): number {
+  const line = linesOf(log).find((each) => each.includes(text));
+  return Date.parse(line?.split(' ')[0] ?? '');
+}
+
+async function untilBackupPodRuns(): Promise<void> {
+  await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
+}
 
 /** Returns the names of the snapshots on the backup volume, oldest first. */
 async function listSnapshots(): Promise<string[]> {

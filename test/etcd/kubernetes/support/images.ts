@@ -17,6 +17,12 @@ export const QUORATE_IMAGE = `registry.example.com/quorate:${packageJson.version
 export const SANDBOX_IMAGE = 'docker.io/library/sandbox:test';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../..');
+/** Some platforms add these to every container. No proxy listens there, so a request that uses it fails. */
+const PROXY_VARIABLES = [
+  'NODE_USE_ENV_PROXY=1',
+  'HTTP_PROXY=http://127.0.0.1:9',
+  'HTTPS_PROXY=http://127.0.0.1:9',
+];
 
 /** Writes `quorate.tar` and `sandbox.tar` into the directory. */
 export async function writeImages(dir: string): Promise<void> {
@@ -44,7 +50,7 @@ async function configOfDockerfile(): Promise<object> {
       rest.split(' '),
     );
   return {
-    Env: ['PATH=/usr/local/bin:/usr/bin', ...wordsOf('ENV')],
+    Env: ['PATH=/usr/local/bin:/usr/bin', ...wordsOf('ENV'), ...PROXY_VARIABLES],
     User: wordsOf('USER').join(' '),
     WorkingDir: wordsOf('WORKDIR').join(' '),
     Entrypoint: JSON.parse(wordsOf('ENTRYPOINT').join(' ')),

@@ -1,5 +1,5 @@
 /** Runs the commands of docs/operate/kubernetes.md as an administrator would. */
-import { copyFile, mkdir, readFile, symlink } from 'node:fs/promises';
+import { copyFile, cp, mkdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { expect } from 'vitest';
 
@@ -12,7 +12,9 @@ import { type ControlPlane, programOf, WAIT_TIMEOUT_MS } from './control-plane.t
 import type { Network } from './network.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../..');
-const STEP = /```sh\n\s*(.*?)\s*```(?:\s+It prints `(.*?)`)?/gsu;
+const FORWARD = 'Forward the client port';
+/** Matches a link to that section, or a code block with the output that it promises. */
+const STEP = /\[Forward the client port\]|```sh\n\s*(.*?)\s*```(?:\s+It prints `(.*?)`)?/gsu;
 
 interface Step {
   readonly command: string;
@@ -20,12 +22,14 @@ interface Step {
   readonly output: string;
 }
 
-/** Selects the code blocks `first` to `last` of a section, counted from 1. The default is all of them. */
+/** Selects the steps `first` to `last` of a section, counted from 1. The default is all of them. */
 interface Selection {
   readonly first?: number;
   readonly last?: number;
   /** A text that the administrator changes in each block, and its replacement. */
-  readonly replace?: readonly [string, string];
+  readonly replace?: readonly [string | RegExp, string];
+  /** Runs the backup pod's commands through a forwarded port, as the guide says to do if that pod is down. */
+  readonly withoutBackupPod?: boolean;
 }
 
 export class Runbook {
@@ -39,7 +43,7 @@ export class Runbook {
   static async create(network: Network, plane: ControlPlane): Promise<Runbook> {
     await mkdir(network.path('admin/bin'), { recursive: true });
     await copyFile(plane.kubeconfig, network.path('admin/kubeconfig'));
-    await symlink(path.join(ROOT, 'cluster'), network.path('admin/cluster'));
+    await cp(path.join(ROOT, 'cluster'), network.path('admin/cluster'), { recursive: true });
     await symlink(MAIN, network.path('admin/bin/quorate'));
     await symlink(programOf('kubectl'), network.path('admin/bin/kubectl'));
     await symlink(path.join(await provideFromConda(HELM), 'helm'), network.path('admin/bin/helm'));
@@ -116,13 +120,21 @@ function isPortForward({ command }: Step): boolean {
   return command.includes(' port-forward ');
 }
 
-async function readSteps(heading: string, { first = 1, last, replace }: Selection): Promise<readonly Step[]> {
+async function readSteps(heading: string, selection: Selection): Promise<readonly Step[]> {
+  const { first = 1, last, replace, withoutBackupPod = false } = selection;
   const page = await readFile(path.join(ROOT, 'docs/operate/kubernetes.md'), 'utf8');
   const section = page.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(STEP)].slice(first - 1, last);
   expect(blocks).not.toEqual([]);
-  return blocks.map(([, command = '', output = '']) => ({
-    command: replace === undefined ? command : command.replace(...replace),
-    output,
-  }));
+  const steps: Step[] = [];
+  for (const [, command, output = ''] of blocks) {
+    if (command === undefined) steps.push(...(await readSteps(FORWARD, {})));
+    else steps.push({ command: replace === undefined ? command : command.replace(...replace), output });
+  }
+  return withoutBackupPod ? [...(await readSteps(FORWARD, {})), ...steps.map(toWorkstationStep)] : steps;
+}
+
+function toWorkstationStep({ command, output }: Step): Step {
+  const inBackupPod = /kubectl exec deployment\/quorate-backup -- ([^&\n]*)/gu;
+  return { command: command.replaceAll(inBackupPod, '$1 --endpoints localhost:7400 --tls certs/root '), output };
 }
