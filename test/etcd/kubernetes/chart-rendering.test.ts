@@ -202,13 +202,13 @@ test("a pod template changes the chart's container and keeps its other fields", 
   expect(text.match(/image: |QUORATE_DRILLS/gu)).toEqual(['QUORATE_DRILLS', 'image: ']);
 });
 
-test("the guide's pod templates add a sidecar after the backup container, and a priority class", async () => {
-  const [, values = ''] = /```yaml\n(podTemplate:.*?)```/su.exec(await readFile(GUIDE, 'utf8')) ?? [];
+test("the README's pod templates add a sidecar after the backup container, and a priority class", async () => {
+  const [, values = ''] = /```yaml\n(podTemplate:.*?)```/su.exec(await readFile(path.join(CHART, 'README.md'), 'utf8')) ?? [];
   const file = path.join(await temporaryDirectory(), 'values.yaml');
   await writeFile(file, values);
 
   expect(await render(`--values=${file}`, '--show-only=templates/backup.yaml')).toMatch(
-    /name: backup\n.*name: upload\n/su,
+    /name: backup\n.*name: scan\n/su,
   );
   expect(await render(`--values=${file}`, NODES)).toContain('priorityClassName: databases');
 });
