@@ -38,7 +38,10 @@ test.each([
   ['mirror:5000/cache', 'registry:5000/quorate', 'mirror:5000/cache/quorate'],
   ['mirror.example/cache', 'mirror.example/cache/quorate', 'mirror.example/cache/quorate'],
 ])('the global registry %s turns %s into %s in every pod', async (registry, repository, expected) => {
-  const text = await render(ALL_PODS, `--set=global.imageRegistry=${registry},image.repository=${repository}`);
+  const text = await render(
+    ALL_PODS,
+    `--set=global.imageRegistry=${registry},image.repository=${repository}`,
+  );
 
   expect(text.match(IMAGES)).toEqual(Array(POD_TEMPLATES).fill(`${expected}:v1`));
 });
@@ -203,7 +206,8 @@ test("a pod template changes the chart's container and keeps its other fields", 
 });
 
 test("the README's pod templates add a sidecar after the backup container, and a priority class", async () => {
-  const [, values = ''] = /```yaml\n(podTemplate:.*?)```/su.exec(await readFile(path.join(CHART, 'README.md'), 'utf8')) ?? [];
+  const [, values = ''] =
+    /```yaml\n(podTemplate:.*?)```/su.exec(await readFile(path.join(CHART, 'README.md'), 'utf8')) ?? [];
   const file = path.join(await temporaryDirectory(), 'values.yaml');
   await writeFile(file, values);
 
@@ -243,7 +247,16 @@ test('two subcharts share their parent’s global values but no name or selector
 });
 
 test('optional pod values can be null', async () => {
-  const names = ['global', 'affinity', 'podLabels', 'podAnnotations', 'podTemplate', 'podSecurityContext', 'serviceAccount', 'resources'];
+  const names = [
+    'global',
+    'affinity',
+    'podLabels',
+    'podAnnotations',
+    'podTemplate',
+    'podSecurityContext',
+    'serviceAccount',
+    'resources',
+  ];
 
   expect(await render(ALL_PODS, ...names.map((name) => `--set=${name}=null`))).toContain(
     'requiredDuringScheduling',

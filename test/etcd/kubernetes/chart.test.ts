@@ -190,7 +190,9 @@ test('draining two workers pauses between their nodes, and no call fails', async
 
   await expectPausesBetween(['quorate-1', 'quorate-2'], async () => {
     // The selector spares the client, which no controller would restart.
-    await runbook.follow('Drain a worker', { replace: ['WORKER', `${workers.join(' ')} --pod-selector=${NODES}`] });
+    await runbook.follow('Drain a worker', {
+      replace: ['WORKER', `${workers.join(' ')} --pod-selector=${NODES}`],
+    });
     await kubectl('uncordon', ...workers);
   });
 

@@ -136,5 +136,8 @@ async function readSteps(heading: string, selection: Selection): Promise<readonl
 
 function toWorkstationStep({ command, output }: Step): Step {
   const inBackupPod = /kubectl exec deployment\/quorate-backup -- ([^&\n]*)/gu;
-  return { command: command.replaceAll(inBackupPod, '$1 --endpoints localhost:7400 --tls certs/root '), output };
+  return {
+    command: command.replaceAll(inBackupPod, '$1 --endpoints localhost:7400 --tls certs/root '),
+    output,
+  };
 }
