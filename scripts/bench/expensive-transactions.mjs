@@ -110,13 +110,15 @@ async function measure(load, clientCount) {
   const isRunning = () => expiryMs === null && performance.now() - begunAt < MAX_EXPIRY_MS;
   /** @type {Record<string, number>} */
   const outcomes = {};
-  // A burst is a pipeline already, and encoding 128 of them would block this process for longer than the TTL.
-  const depth = clientCount === 1 || load === LOADS['late-fill'] ? 1 : PIPELINE_DEPTH;
+  // Each client sends one burst. Encoding more would block this process, and so the other user, for seconds.
+  const isBurst = load === LOADS['late-fill'];
+  const depth = clientCount === 1 || isBurst ? 1 : PIPELINE_DEPTH;
   const loops = clients.flatMap((db) =>
     Array.from({ length: depth }, async () => {
       while (isRunning()) {
         const outcome = await outcomeOf(load(db));
         outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+        if (isBurst) return;
       }
     }),
   );
