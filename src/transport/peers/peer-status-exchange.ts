@@ -8,7 +8,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerStatus } from '../../wire/messages/peer-protocol.ts';
-import { TLS_REQUIRED } from '../../wire/tls-failures.ts';
+import { errorFromTlsFailure, TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { DialedSocket } from '../sockets/frame-socket.ts';
 import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
@@ -22,7 +22,10 @@ const TICK_MS = 400;
 /** After this many refused connections the exchange ends early. */
 const MAX_REJECTIONS = 3;
 
-/** `busy`: a peer port is open there, but does not respond, as while its node opens the data directory. */
+/**
+ * `busy`: a node runs there, but sends no status. It may still be opening its data directory, reject this
+ * node's certificate, or differ in its use of TLS.
+ */
 export type PeerStatusOutcome = PeerStatus | 'busy' | 'silent';
 
 /** Calls `done` once and never synchronously, unless the exchange is cancelled before. */
@@ -45,8 +48,8 @@ export function exchangePeerStatus(
     cancel();
     done(outcome);
   };
-  const attempt = (): void => {
-    const socket = dial(address, maxFrameBytes, id);
+  const attempt = ({ isPlaintextProbe = false } = {}): void => {
+    const socket = (isPlaintextProbe ? dialWebSocket : dial)(address, maxFrameBytes, id);
     let isOpen = false;
     const onEnd = (): void => {
       if (!sockets.delete(socket)) return;
@@ -57,7 +60,17 @@ export function exchangePeerStatus(
       else if (sockets.size === 0) finish('silent');
     };
     sockets.add(socket);
-    socket.on('error', onEnd);
+    socket.on('error', (error) => {
+      // Any plaintext server fails a TLS handshake, but only a node accepts the peer protocol.
+      if (
+        sockets.has(socket) &&
+        !isPlaintextProbe &&
+        errorFromTlsFailure(error)?.message === TLS_UNSUPPORTED
+      ) {
+        attempt({ isPlaintextProbe: true });
+      }
+      onEnd();
+    });
     socket.on('close', onEnd);
     socket.on('unexpected-response', (_request, { statusCode, statusMessage }) => {
       // A node that rejects this node's certificate, or its lack of TLS, runs.
@@ -66,6 +79,8 @@ export function exchangePeerStatus(
     });
     socket.on('open', () => {
       if (!sockets.has(socket)) return;
+      // Without TLS, this node must neither reveal its status nor trust the peer's.
+      if (isPlaintextProbe) return finish('busy');
       isOpen = true;
       unanswered = 'busy';
       socket.send(encodePeerMessages([own]));

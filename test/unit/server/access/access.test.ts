@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 
 import { connect } from '../../../../src/client/index.ts';
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
@@ -22,16 +22,16 @@ import type { BoundListeners } from '../../../../src/server/runtime/host/listeni
 import { exchangePeerStatus } from '../../../../src/transport/peers/peer-status-exchange.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
-import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
+import { type Endpoint, parseEndpoints } from '../../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
 import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 import { ScriptedNode } from '../../client/scripted-node.ts';
-import { PEER_MESSAGES } from '../../wire/samples.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import { until } from '../../transport/test-node.ts';
+import { PEER_MESSAGES } from '../../wire/samples.ts';
 
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
@@ -191,6 +191,33 @@ test('a survivor without TLS counts a peer that requires TLS as running', async 
     exchangePeerStatus({ maxFrameBytes: 1_024 }, peer, PEER_MESSAGES.peerStatus, resolve);
   });
   expect(outcome).toBe('busy');
+});
+
+test.each([
+  ['a plaintext node', true, 'busy'],
+  ['the error of a proxy', false, 'silent'],
+])('a survivor with TLS recognizes %s, and sends it no status', async (_name, isNode, expected) => {
+  const address = parseEndpoints((await freeAddresses(1)).join())[0] ?? expect.unreachable();
+  const server = new WebSocketServer({ ...address, verifyClient: (_info, done) => done(isNode, 502) });
+  const onMessage = vi.fn<() => void>();
+  server.on('connection', (socket) => socket.on('message', onMessage));
+  await once(server, 'listening');
+  const { dial } = new TlsDialer({
+    context: () => createPeerTlsContext(ours.keys('n2')),
+    verifyChain: () => null,
+  });
+  const outcome = await new Promise((resolve) => {
+    exchangePeerStatus(
+      { dial, maxFrameBytes: 1_024 },
+      { id: 'n1', address },
+      PEER_MESSAGES.peerStatus,
+      resolve,
+    );
+  });
+  server.close();
+  await once(server, 'close');
+  expect(outcome).toBe(expected);
+  expect(onMessage).not.toHaveBeenCalled();
 });
 
 test('an outgoing connection that reaches the wrong node is closed before anything is sent', async () => {
