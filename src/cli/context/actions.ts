@@ -3,7 +3,12 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { credentialsFromUrl, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
+import {
+  credentialsFromUrl,
+  hasTlsScheme,
+  parseEndpoints,
+  stripUrlCredentials,
+} from '../../wire/names/endpoints.ts';
 import {
   type Contexts,
   contextsPath,
@@ -28,6 +33,8 @@ export async function setContext(
   name: string,
   { unset = [], ...given }: ContextChanges,
 ): Promise<void> {
+  const conflict = unset.find((flag) => (flag === 'access-token' ? 'accessToken' : flag) in given);
+  if (conflict !== undefined) throw invalidArgumentError(`--${conflict} conflicts with --unset ${conflict}`);
   const accessToken = await readSecret(io, '--access-token', given.accessToken);
   const urlUser = accessToken === undefined ? credentialsFromUrl(given.endpoints ?? '') : undefined;
   const user = await readSecret(io, '--user', given.user ?? urlUser);
@@ -37,7 +44,10 @@ export async function setContext(
   if (url === undefined) throw invalidArgumentError(`the new context "${name}" requires --endpoints`);
   // A stored URL has a login only if the file was edited by hand.
   const oldUrlUser = unset.includes('user') ? undefined : credentialsFromUrl(old?.endpoints ?? '');
-  const endpoints = stripUrlCredentials(url);
+  const hosts = stripUrlCredentials(url);
+  // An omitted scheme is kept too. Otherwise a stored password would be sent in plaintext.
+  const keepsTls = !hosts.includes('://') && hasTlsScheme(old?.endpoints ?? '');
+  const endpoints = keepsTls ? `quorates://${hosts}` : hosts;
   parseEndpoints(endpoints);
   const kept = (flag: string): NamedContext | undefined => (unset.includes(flag) ? undefined : old);
   const tls = given.tls ?? kept('tls')?.tls;

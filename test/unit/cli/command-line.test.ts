@@ -249,6 +249,10 @@ describe('contexts', () => {
     expect(await set('--endpoints u:p@b:1')).toEqual({ ...kept, user: 'u:p' });
     expect(await set('--unset tls --unset user')).toEqual({ endpoints: 'b:1' });
     expect(await quorate('context set kept --unset endpoints')).toMatchObject({ code: 2 });
+    expect(await quorate('context set kept --user u:p --unset user')).toMatchObject({ code: 2 });
+    await set('--endpoints quorates://u:p@a:1');
+    expect(await set('--endpoints b:1')).toEqual({ endpoints: 'quorates://b:1', user: 'u:p' });
+    expect(await set('--endpoints quorate://b:1')).toMatchObject({ endpoints: 'quorate://b:1' });
     await quorate('context remove kept');
   });
 
