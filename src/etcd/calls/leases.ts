@@ -78,11 +78,9 @@ export async function keepAlive(
   let written: Promise<void> | null = null;
   /** Settles when all renewals so far have, so that no response overtakes an earlier one. */
   let renewed: Promise<unknown> | null = null;
-  let pending = 0;
   const renew = async (request: MessageOf<typeof schema.LeaseKeepAliveRequest>): Promise<void> => {
     const previous = written;
     const release = call.link.reserveRequestBytes(PENDING_MESSAGE_OVERHEAD_BYTES);
-    pending += 1;
     // The first renewal may be a single call, whose caller waits for it before it renews its next lease.
     const renewal = renewLease(request, call, { isUrgent: previous === null });
     const inOrder = Promise.all([renewal, renewed]).then(([response]) => response);
@@ -93,13 +91,16 @@ export async function keepAlive(
       await Promise.allSettled([previous, renewal]);
       failure.fail(error);
     }
-    pending -= 1;
     release();
   };
   const receive = async (): Promise<void> => {
+    /** The unanswered renewals, oldest first. */
+    const open = new Set<Promise<void>>();
     for await (const request of requests) {
-      written = renew(request);
-      if (pending >= MAX_RENEWALS) await written;
+      const renewal = renew(request).finally(() => open.delete(renewal));
+      open.add(renewal);
+      written = renewal;
+      if (open.size >= MAX_RENEWALS) await open.values().next().value;
     }
     await written;
   };
