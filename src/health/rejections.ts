@@ -27,7 +27,7 @@ function checkTlsMismatch(
     return null;
   }
   const how = others[0]?.certificateValidMs === null ? 'with' : 'without';
-  const what = `${id} is running ${how} TLS, unlike ${others.map((other) => other.id).join(', ')}. Only the side with a majority can serve: rerun ${how} --tls to check the other side, and see docs/operate/security.md#enable-tls`;
+  const what = `${id} is running ${how} TLS, unlike ${others.map((other) => other.id).join(', ')}. Only the side with a majority can serve: to check the other side, rerun with --endpoints and ${how} --tls. See docs/operate/security.md#enable-tls`;
   return { cause: 'tls-mismatch', nodes: [id], what, command: null };
 }
 

@@ -9,7 +9,7 @@ import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/nam
 import { findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
-import { type ConnectionSettings, sendsPlaintextPassword } from './connection.ts';
+import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';
 import { isTlsMismatch } from './tls-mismatch.ts';
 
@@ -145,7 +145,13 @@ export async function fetchFullClusterReport(
   const direct = buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
   const report = await withIndirectStatuses(connection, direct, timeoutMs);
   const nodes = await Promise.all(report.nodes.map((node) => withNextStart(connection, node, timeoutMs)));
-  return { ...report, nodes };
+  // Behind a proxy that terminates TLS, nodes that differ from this client agree with each other.
+  const isTlsProxied =
+    isSecure(connection) && nodes.some(({ status }) => status?.certificateValidMs === null);
+  return {
+    ...report,
+    nodes: isTlsProxied ? nodes.map((node) => ({ ...node, hasTlsMismatch: false })) : nodes,
+  };
 }
 
 /**
@@ -161,7 +167,9 @@ export async function withIndirectStatuses(
   timeoutMs: number,
 ): Promise<ClusterReport> {
   const relayFor = (node: NodeReport): string | undefined => {
-    const hasResponded = node.status !== null || node.isRunning === true || node.isUntrusted === true;
+    // A node that is connected to a responding one has a TLS mismatch only because a proxy terminates TLS.
+    const hasRejected = node.isRunning === true && node.hasTlsMismatch !== true;
+    const hasResponded = node.status !== null || hasRejected || node.isUntrusted === true;
     if (hasResponded || node.otherClusterId !== undefined) return undefined;
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
@@ -334,7 +342,7 @@ function buildMissingMemberReports(
   );
   const known = new Map([...remembered, ...nodeIdsByAddress, ...named]);
   // Forwarded ports cannot be matched to members, but there may be one that responds for each of them.
-  const hasTlsMismatch = mismatched.length >= ids.length;
+  const hasTlsMismatch = remembered.length === 0 && mismatched.length >= ids.length;
   const others = unresponsive.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = unresponsive.find(({ client }) => known.get(client) === id);

@@ -59,7 +59,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       }
       if (without !== undefined) {
         const reason = unhealthyReasonWithout(report, without);
-        if (reason === null) return;
+        if (reason === null) return void io.stderr.write(`${without.join(', ')} can be stopped\n`);
         io.stderr.write(`unhealthy without ${without.join(', ')}: ${reason}\n`);
         setExitCode(EXIT.unhealthy);
         return;

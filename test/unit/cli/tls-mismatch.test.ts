@@ -52,6 +52,10 @@ test('a majority in the other protocol is recognized behind forwarded ports', ()
   ]);
 });
 
+test('one node at two addresses does not count as a majority', () => {
+  expect(findingsWith('n2:1', 'localhost:2')[0]).toMatchObject({ cause: 'no-quorum' });
+});
+
 test('if neither protocol has a majority, there is no quorum, but no recovery is suggested', () => {
   expect(findingsWith('n2:1')).toMatchObject([
     { cause: 'no-quorum', what: expect.not.stringContaining('recover') },
