@@ -50,6 +50,9 @@ test('a node is down, then quorum is lost, then all nodes are down, and then the
   });
   await expectAlerts(dashboard, [`QuorateNodeDown ${first.id}`, 'QuorateQuorumAtRisk']);
 
+  // The lag of a node that is down comes from its last scrape, which must include the writes.
+  const { appliedIndex } = await leader.status();
+  await expect.poll(() => dashboard.appliedIndex(second.id), PATIENCE).toBeGreaterThanOrEqual(appliedIndex);
   await second.kill9();
   await expectPanels(dashboard, {
     ...statusRow('No leader', 'None', 0),

@@ -40,6 +40,8 @@ export type PanelValues = Readonly<Record<string, number | string>>;
 
 export interface Dashboard extends AsyncDisposable {
   panel(title: string): Promise<PanelValues>;
+  /** Returns a node's applied index as of its last scrape; NaN if that scrape failed. */
+  appliedIndex(id: string): Promise<number>;
   /** Returns the pending and firing alerts, each with its node or queue if it has one. */
   alerts(): Promise<readonly string[]>;
 }
@@ -86,6 +88,7 @@ export async function openDashboard(cluster: Cluster): Promise<Dashboard> {
       });
       return Object.fromEntries(series);
     },
+    appliedIndex: async (id) => Number((await ask(`quorate_applied_index{instance="${id}"}`))[0]?.value[1]),
     alerts: async () =>
       (await ask('ALERTS')).map(({ metric }) =>
         `${metric['alertname']} ${metric['queue'] ?? metric['instance'] ?? ''}`.trim(),
