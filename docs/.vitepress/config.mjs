@@ -8,6 +8,8 @@ import { apiSidebar, docsSidebar } from './sidebar.mjs';
 export default defineConfig({
   title: 'Quorate',
   description: 'A replicated key-value store for configuration, locks and queues.',
+  // GitHub Pages serves a repository's site under its name.
+  base: '/quorate/',
   srcDir: PAGES,
   outDir: SITE,
   // Share the sidebars in one file instead of repeating them in every page.

@@ -16,6 +16,7 @@ import { paths, ROOT, readText } from '../tidy/repository.ts';
 
 const DOCS = path.join(ROOT, 'docs');
 const SITE = 'docs/dist/site';
+const BASE = '/quorate';
 /** Does the same as `npm run preview`, on a free port. */
 const SERVE = `
   const { server } = await (await import('vitepress')).serve({ port: 0 });
@@ -36,8 +37,8 @@ beforeAll(async () => {
   });
   origin = `http://127.0.0.1:${String((await once(server, 'message'))[0])}`;
   const browser = await openBrowser();
-  page = await browser.newPage({ baseURL: origin, viewport: { width: 1440, height: 900 } });
-  await page.goto('/');
+  page = await browser.newPage({ baseURL: `${origin}${BASE}/`, viewport: { width: 1440, height: 900 } });
+  await page.goto('.');
   // The search button works only after Vue has mounted the page.
   await page.waitForFunction('document.querySelector("#app").__vue_app__');
   return async () => {
@@ -56,12 +57,12 @@ async function search(query: string): Promise<readonly string[]> {
   const results = page.locator('a.result');
   await results.first().waitFor();
   const links = await Promise.all((await results.all()).map((result) => result.getAttribute('href')));
-  return links.map((link) => new URL(link ?? '', origin).pathname);
+  return links.map((link) => new URL(link ?? '', origin).pathname.slice(BASE.length));
 }
 
 test('every link, image and anchor has a target', () => {
   const files = new Map(
-    paths(SITE).map((file) => [file.slice(SITE.length), file.endsWith('.html') ? readText(file) : '']),
+    paths(SITE).map((file) => [BASE + file.slice(SITE.length), file.endsWith('.html') ? readText(file) : '']),
   );
   const links = [...files].flatMap(([file, html]) =>
     Array.from(html.matchAll(/<(?:a|img)\b[^>]*? (?:href|src)="(?!\w+:)([^"]*)"/gu), ([, link = '']) => ({
@@ -119,9 +120,9 @@ test('search ranks API pages after the guides, and omits the internals', async (
 });
 
 test.each([
-  ['home', '/'],
-  ['guide', '/docs/guide/locks.html'],
-  ['api', '/api/quorate/interfaces/Queue.html'],
+  ['home', '.'],
+  ['guide', 'docs/guide/locks.html'],
+  ['api', 'api/quorate/interfaces/Queue.html'],
 ])('the %s page fits a phone and a desktop', async (name, url) => {
   for (const width of [390, 1440]) {
     await page.setViewportSize({ width, height: 900 });
@@ -133,7 +134,7 @@ test.each([
 
 test('the API reference starts with connect and Db', async () => {
   await page.setViewportSize({ width: 1440, height: 900 });
-  await page.goto('/api/quorate/');
+  await page.goto('api/quorate/');
   const listed = await page.locator('main td:first-child').allInnerTexts();
   expect(listed.slice(0, 2)).toEqual(['connect', 'Db']);
   const sidebar = await page.locator('.VPSidebar a:visible').allInnerTexts();
@@ -144,7 +145,7 @@ test.each([390, 1280, 1440])(
   'no block of the command reference scrolls sideways at %i pixels',
   async (width) => {
     await page.setViewportSize({ width, height: 900 });
-    await page.goto('/docs/reference/commands.html');
+    await page.goto('docs/reference/commands.html');
     await checkLayout(page, `site-commands-${width}`);
     const overflows = await page.evaluate(
       '[...new Set([...document.querySelectorAll("main pre")].map((pre) => pre.scrollWidth - pre.clientWidth))]',
