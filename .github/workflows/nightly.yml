@@ -17,10 +17,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     # The full command is defined as root on Debian. It mounts disks and starts its own Docker Engine, whose data cannot
-    # be on the overlay file system of a container.
+    # be on the overlay file system of a container. The root of a private cgroup namespace could not delegate memory limits.
     container:
       image: node:24-bookworm
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host
       volumes:
         - /var/lib/quorate-docker
         - /var/tmp
@@ -30,12 +30,14 @@ jobs:
       # Tests the stores and the framework guide with today's releases instead of the pinned ones.
       QUORATE_LIBRARIES: latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The test of upgrades builds an earlier commit.
           fetch-depth: 0
+      # The checkout belongs to the runner's user, so git would reject it for root.
+      - run: git config --system --add safe.directory '*'
       # It downloads Kubernetes, Vault, CoreDNS and Traefik, which Debian lacks.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -60,7 +62,7 @@ jobs:
     container:
       image: node:24-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: node --max-old-space-size=6000 scripts/campaigns/explore.mjs
@@ -73,7 +75,7 @@ jobs:
       image: node:24-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: node scripts/campaigns/attacks.mjs --ignore-misses
