@@ -54,17 +54,6 @@ test('no page or workflow runs the install scripts of the dependencies', () => {
   expect(withScripts.test('npm ci && npm test')).toBe(true);
 });
 
-/** The packages are not published, so these names could belong to anybody there. */
-test('no page installs or runs quorate or quorate-client from a registry', () => {
-  const byName =
-    /\b(?:(?:npm|pnpm|yarn|bun|deno) (?:i|install|add|dlx)(?: -\S+)*|npx(?: -y| --yes)?|bunx) (?:npm:)?quorate(?:-client)?(?![\w/-])/u;
-  const pages = textFiles().filter(({ path: name }) => !name.startsWith('test/'));
-  expect(pages.filter(({ text }) => byName.test(text)).map(({ path: name }) => name)).toEqual([]);
-  expect(['npm install --global quorate@0.3', 'npx quorate get a'].every((line) => byName.test(line))).toBe(
-    true,
-  );
-});
-
 test('the changelog has a section for this version', () => {
   expect(readText('CHANGELOG.md')).toContain(`## ${String(manifest['version'])}`);
 });

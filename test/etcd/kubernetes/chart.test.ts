@@ -19,7 +19,13 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
-import { QUORATE_IMAGE, SANDBOX_IMAGE, writeRcloneImage } from './support/images.ts';
+import {
+  QUORATE_IMAGE,
+  QUORATE_REGISTRY,
+  QUORATE_REPOSITORY,
+  SANDBOX_IMAGE,
+  writeRcloneImage,
+} from './support/images.ts';
 import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
 import { networkOfFile } from './support/network.ts';
 import { Runbook } from './support/runbook.ts';
@@ -524,7 +530,7 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
   };
   const values = {
     enabled: true,
-    image: { repository: 'unreachable.example/quorate', tag: packageJson.version },
+    image: { repository: `unreachable.example/${QUORATE_REPOSITORY}`, tag: packageJson.version },
     podAntiAffinityPreset: 'soft',
     resources: { requests: { cpu: '100m' } },
     podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 1_000_680_000 },
@@ -535,7 +541,7 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
     network().path('admin/shop/Chart.yaml'),
     JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
   );
-  const global = { imageRegistry: 'registry.example.com', imagePullSecrets: ['mirror'] };
+  const global = { imageRegistry: QUORATE_REGISTRY, imagePullSecrets: ['mirror'] };
   await writeFile(network().path('admin/shop/values.yaml'), JSON.stringify({ global, quorate: values }));
 
   const notes = await runbook.shell('helm install shop shop --namespace apps --render-subchart-notes');

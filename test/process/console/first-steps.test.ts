@@ -51,7 +51,7 @@ test('with five nodes, the README works, and the console URL outlives every node
 
 test('the other configurations of Getting started serve', { tags: ['long'], timeout }, async () => {
   const reader = await Reader.inNewClone();
-  const lines = readText(TUTORIAL).match(/^npm start -- .*/gmu) ?? [];
+  const lines = readText(TUTORIAL).match(/^npx --no -- quorate demo .*/gmu) ?? [];
   expect(lines).not.toEqual([]);
   for (const line of lines) {
     const shell = await reader.startDemo(line);
@@ -63,11 +63,10 @@ test('the other configurations of Getting started serve', { tags: ['long'], time
 async function followReadme(reader: Reader, nodes: 3 | 5): Promise<{ shell: DemoShell; page: Page }> {
   const blocks = new CodeBlocks('README.md');
   const example = blocks.next();
-  // test/tidy checks that this block equals the file in the repository.
-  await reader.save('examples/hello.mjs', example);
-  const [setup = ''] = blocks.next();
-  const [, startFive = ''] = /`(npm start -- .*?)`/u.exec(readText('README.md')) ?? [];
-  const shell = await reader.startDemo(nodes === 3 ? setup.replace(`${INSTALL} && `, '') : startFive);
+  // The README uses a clone until the first release, and the installed package afterward.
+  const [startThree = ''] = /npm start|npx quorate demo/u.exec(blocks.next().join('\n')) ?? [];
+  const [, startFive = ''] = /`([^`]* --nodes 5)`/u.exec(readText('README.md')) ?? [];
+  const shell = await reader.startDemo(nodes === 3 ? startThree : startFive);
 
   const outputs: string[] = [];
   for (const line of blocks.next()) outputs.push(await shell.type(line));
@@ -78,9 +77,12 @@ async function followReadme(reader: Reader, nodes: 3 | 5): Promise<{ shell: Demo
   await waitForText(page, `Lost contact with leader ${killedNodeIn(outputs)}`, '#events');
   await checkLayout(page, `readme-${nodes}-nodes`);
 
-  for (const line of blocks.next()) expect(await reader.run(line)).toBe(commentedOutputOf(example));
+  const runExample = blocks.next().join('\n');
+  // test/tidy checks that the example equals the file in the repository.
+  await reader.save(runExample.replace('node ', ''), example);
+  expect(await reader.run(runExample)).toBe(commentedOutputOf(example));
   // test/containers runs the last block.
-  expect(blocks.remaining).toEqual([expect.stringMatching(/^npm run demo:partition/u)]);
+  expect(blocks.remaining).toEqual([expect.stringMatching(/^npm run demo:partition/mu)]);
   return { shell, page };
 }
 
@@ -120,7 +122,7 @@ async function followTutorial(reader: Reader): Promise<void> {
   await shell.exit();
 
   // These are alternatives to the first step, and have their own test.
-  for (const line of blocks.next()) expect(line).toMatch(/^npm start -- /u);
+  for (const line of blocks.next()) expect(line).toMatch(/^npx --no -- quorate demo /u);
 
   const ports = `--client 127.0.0.1:${reader.port} --peer 127.0.0.1:${reader.port + 1}`;
   const standalone = reader.start(`${blocks.next().join()} ${ports}`);

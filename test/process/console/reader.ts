@@ -82,10 +82,10 @@ export class Reader {
     return plainText(out);
   }
 
-  /** Runs a form of `npm start`, and waits for the prompt. */
+  /** Runs a form of `npm start` or `quorate demo`, and waits for the prompt. */
   async startDemo(line: string): Promise<DemoShell> {
     const command = line.replace(/ *#.*/u, '');
-    const terminal = this.start(`${command}${command.includes(' -- ') ? '' : ' --'} --port ${this.port}`);
+    const terminal = this.start(`${command}${command === 'npm start' ? ' --' : ''} --port ${this.port}`);
     const [, consoleUrl = ''] = await terminal.waitForStdout(/console +(http\S+).*quorate> /su);
     return {
       consoleUrl,

@@ -7,7 +7,7 @@ import type { SourceFile } from '../../tidy/repository.ts';
  * shell, or the `--` before another program.
  */
 const CALL =
-  /(?:^\s*|[$]\(|[;|&] |\b(?:until|do|exec|npx --no --) |['=/])quorate ([a-z].*?)(?=$|\s(?:#|--\s|\d?>)|[;|&<)]|[$]\()/gu;
+  /(?:^\s*|[$]\(|[;|&] |\b(?:until|do|exec|npx|npx --no --) |['=/])quorate ([a-z].*?)(?=$|\s(?:#|--\s|\d?>)|[;|&<)]|[$]\()/gu;
 
 /** Finds commands and flags in the code of a page or a script that the program does not have. */
 export function unknownCommands({ path, text }: SourceFile, program: Command): readonly string[] {

@@ -11,12 +11,15 @@ import { run } from '../../../support/engine/command.mjs';
 import { filesOfImage } from '../../../support/engine/node-image.mjs';
 import { findProgram } from '../../../support/engine/system-packages.mjs';
 import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.mjs';
+import { ROOT, readText } from '../../../tidy/repository.ts';
 
-export const QUORATE_IMAGE = `registry.example.com/quorate:${packageJson.version}`;
+/** The guide names an example registry until the first release, and the real one afterward. */
+export const [, QUORATE_REGISTRY = '', QUORATE_REPOSITORY = ''] =
+  /image\.repository=([^/]+)\/([^,]+)/u.exec(readText('docs/operate/kubernetes.md')) ?? [];
+export const QUORATE_IMAGE = `${QUORATE_REGISTRY}/${QUORATE_REPOSITORY}:${packageJson.version}`;
 /** The first process of a pod, which only keeps its namespaces. */
 export const SANDBOX_IMAGE = 'docker.io/library/sandbox:test';
 
-const ROOT = path.resolve(import.meta.dirname, '../../../..');
 /** Some platforms add these to every container. No proxy listens there, so a request that uses it fails. */
 const PROXY_VARIABLES = [
   'NODE_USE_ENV_PROXY=1',

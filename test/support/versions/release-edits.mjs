@@ -1,0 +1,114 @@
+/**
+ * The edits of a release commit, as functions of the files' text. scripts/release/prepare.mjs applies them.
+ * @typedef {object} Release
+ * @property {string} owner the GitHub user or organization, or `NO_OWNER` before the first release
+ * @property {string} version
+ * @typedef {ReadonlyMap<string, string>} Files the text of each file, by its path in the repository
+ */
+import path from 'node:path';
+
+/** Stands for the owner in addresses until the first release. */
+export const NO_OWNER = 'OWNER';
+/** Holds the only passages that depend on whether Quorate is published. The first release moves them out. */
+export const PUBLISHED_SECTIONS = 'scripts/release/published';
+/** For each of those files, the page in which it replaces the section with the same heading. */
+const PAGES_OF_SECTIONS = { 'quick-start.md': 'README.md', 'install.md': 'docs/guide/runtimes.md' };
+/** Matches the files for users. The versions in upgrades.md are examples of an old and a new one. */
+const USER_FILE =
+  /^(?:package\.json|README\.md|(?:cluster\/|docs\/(?!internals|operate\/upgrades)).*\.(?:md|yaml))$/u;
+const CHANGELOG_HEADING = /^## (.*)$/mu;
+
+/** Returns the release that package.json describes. @param {string} manifest @returns {Release} */
+export function releaseOf(manifest) {
+  const { version, homepage } = JSON.parse(manifest);
+  return { owner: new URL(homepage).pathname.split('/')[1] ?? NO_OWNER, version };
+}
+
+/** Returns the owner's namespace for the image and the chart. Registries reject uppercase. @param {string} owner */
+export function registryOf(owner) {
+  return `ghcr.io/${owner.toLowerCase()}`;
+}
+
+/**
+ * Returns the version and the date of the changelog's first section. The date is null while it is unreleased.
+ * @param {string} changelog
+ */
+export function newestEntryOf(changelog) {
+  const [, heading = ''] = CHANGELOG_HEADING.exec(changelog) ?? [];
+  const [, version, date = null] =
+    /^(\d+\.\d+\.\d+) – (?:unreleased|(\d{4}-\d\d-\d\d))$/u.exec(heading) ?? [];
+  if (version === undefined) {
+    throw new Error(`the first section of CHANGELOG.md is "${heading}"; name it "X.Y.Z – unreleased"`);
+  }
+  return { version, date };
+}
+
+/**
+ * Returns the files as they are in the release commit of the changelog's newest version. Throws if the owner
+ * is not a GitHub name, or if a passage to replace is missing.
+ * @param {Files} original
+ * @param {string} owner
+ * @param {string} date YYYY-MM-DD
+ * @returns {Files}
+ */
+export function releasedFiles(original, owner, date) {
+  if (!/^[A-Za-z\d](?:-?[A-Za-z\d]){0,38}$/u.test(owner) || owner === NO_OWNER) {
+    throw new Error(`"${owner}" is not a GitHub user or organization; for github.com/ada/quorate, pass ada`);
+  }
+  const files = new Map(original);
+  const read = (/** @type {string} */ file) => files.get(file) ?? '';
+  /** @param {string} file @param {RegExp} passage @param {string} replacement */
+  const replace = (file, passage, replacement) => {
+    if (read(file).search(passage) < 0) throw new Error(`${file} has no passage that matches ${passage}`);
+    files.set(
+      file,
+      read(file).replace(passage, () => replacement),
+    );
+  };
+  const previous = releaseOf(read('package.json'));
+  const { version } = newestEntryOf(read('CHANGELOG.md'));
+
+  if (previous.owner === NO_OWNER) {
+    for (const [name, page] of Object.entries(PAGES_OF_SECTIONS)) {
+      const section = withLinksFrom(page, read(`${PUBLISHED_SECTIONS}/${name}`));
+      replace(page, new RegExp(String.raw`^${section.split('\n')[0]}\n.*?(?=\n## )`, 'msu'), section);
+      files.delete(`${PUBLISHED_SECTIONS}/${name}`);
+    }
+  }
+  for (const [file, text] of files) {
+    if (USER_FILE.test(file)) files.set(file, withNames(text, previous, { owner, version }));
+  }
+  const image = `${registryOf(owner)}/quorate`;
+  replace('cluster/helm/values.yaml', /(?<=^image:\n {2}repository: ).*/mu, image);
+  replace('docs/operate/kubernetes.md', /(?<=image\.repository=)[^,]+/u, image);
+  replace('cluster/helm/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gmu, version);
+  for (const file of ['package.json', 'package-lock.json']) {
+    replace(file, /(?<="name": "quorate",\s+"version": ")[^"]+/gu, version);
+  }
+  replace('CHANGELOG.md', CHANGELOG_HEADING, `## ${version} – ${date}`);
+  return files;
+}
+
+/** Makes the links of a published section relative to its new page. @param {string} page @param {string} section */
+function withLinksFrom(page, section) {
+  return section.replaceAll(/(?<=\]\()\.\.[^)#]+/gu, (link) =>
+    path.posix.relative(path.posix.dirname(page), path.posix.join(PUBLISHED_SECTIONS, link)),
+  );
+}
+
+/**
+ * Replaces the owner in addresses, and the version in the names of files and images.
+ * @param {string} text @param {Release} previous @param {Release} next
+ */
+function withNames(text, previous, { owner, version }) {
+  const oldVersion = `${previous.version.replaceAll('.', '[.]')}\\b`;
+  return text
+    .replaceAll(`github.com/${previous.owner}/quorate`, `github.com/${owner}/quorate`)
+    .replaceAll(/[\w-]+(?=\.github\.io\/quorate)/gu, owner.toLowerCase())
+    .replaceAll(/ghcr\.io\/[\w-]+(?=(?:\/charts)?\/quorate)/gu, registryOf(owner))
+    .replaceAll(new RegExp(`(?<!/)quorate(?=:${oldVersion})`, 'gu'), `${registryOf(owner)}/quorate`)
+    .replaceAll(
+      new RegExp(`(?<=quorate(?:-server)?[-:/]|image.tag=|download/v)${oldVersion}`, 'gu'),
+      version,
+    );
+}
