@@ -1,19 +1,21 @@
 /**
  * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages
- * (CycloneDX) and the image to a directory, and uses each as a user would. Temporary files go beside that
- * directory.
+ * (CycloneDX), the server archive and the chart to a directory, and uses each as a user would. Temporary
+ * files go beside that directory.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { ensureBaseImage, imageId } from '../../test/support/engine/base-image.mjs';
 import { LABEL } from '../../test/support/engine/cleanup.mjs';
 import { attempt, run } from '../../test/support/engine/command.mjs';
 import { withEngine } from '../../test/support/engine/engine.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.mjs';
+import { HELM, provideFromConda } from '../../test/support/programs/conda-programs.mjs';
 import { builtLevel } from '../../test/support/versions/format-tables.mjs';
 import { recordedVersions, unpack } from '../../test/support/versions/recordings.mjs';
 
@@ -31,14 +33,28 @@ assert(
 );
 await run('npm', ['pack', '--ignore-scripts', '--pack-destination', files]);
 await run(process.execPath, ['scripts/build/pack-client.mjs', files]);
+await run(process.execPath, ['scripts/build/pack-server.mjs', files]);
 await writeFile(fileOf('quorate', 'cdx.json'), await listOfPackages('.'));
 await writeFile(fileOf(CLIENT.name, 'cdx.json'), await listOfPackages('.', CLIENT));
+const server = path.join(await unpack(fileOf('quorate-server', 'tar.gz'), scratch), `quorate-${version}`);
+await makeChart();
 await tryPackages();
 await withEngine(async (env) => await tryImage(await makeImage(env), env));
 
 /** @param {string} name @param {string} extension */
 function fileOf(name, extension) {
   return path.join(files, `${name}-${version}.${extension}`);
+}
+
+async function makeChart() {
+  const helm = findProgram('helm') ?? path.join(await provideFromConda(HELM), 'helm');
+  const file = fileOf('quorate-chart', 'tgz');
+  // Helm gives the chart the same file name as the npm package.
+  await run(helm, ['package', 'cluster/helm', '--destination', scratch], { cwd: server });
+  await rename(path.join(scratch, `quorate-${version}.tgz`), file);
+  const values = `--set=image.repository=quorate,image.tag=${version}`;
+  assert.match(await run(helm, ['template', file, values]), /^kind: StatefulSet$/mu);
+  process.stdout.write('tried the chart: it renders\n');
 }
 
 /** Installs a package in an empty project, and returns its directory. @param {string} name */
@@ -71,43 +87,33 @@ async function tryPackages() {
   }
 }
 
-/** Builds the image from the file of the package, with the dependencies of the lockfile. @param {Env} env */
+/** Builds the image from the archive, as the release workflow does, and returns its tag. @param {Env} env */
 async function makeImage(env) {
-  const cwd = path.join(await unpack(fileOf('quorate', 'tgz'), scratch), 'package');
-  await cp('package-lock.json', path.join(cwd, 'package-lock.json'));
-  await run('npm', ['ci', '--omit=dev', ...QUIET_INSTALL], { cwd });
-  await run('chmod', ['-R', 'a+rX', cwd]);
-  const { name, base } = await chooseBase(env);
-  const tag = `${name}:${version}`;
-  const file = fileOf(name, 'image.tar');
-  const options = ['--network', 'none', '--file', 'cluster/Dockerfile', '--build-arg', `BASE_IMAGE=${base}`];
-  await run('docker', ['build', ...options, '--tag', tag, '.'], { cwd, env });
-  await run('docker', ['save', '--output', file, tag], { env });
-  await run('docker', ['image', 'rm', tag], { env });
-  return { tag, file };
+  const tag = `quorate-release-check:${version}`;
+  const base = `BASE_IMAGE=${await chooseBase(env)}`;
+  const options = ['--network', 'none', '--file', 'cluster/Dockerfile', '--build-arg', base];
+  await run('docker', ['build', ...options, '--tag', tag, '.'], { cwd: server, env });
+  return tag;
 }
 
-/** An image on another base than that of the Dockerfile gets another name. @param {Env} env */
+/** @param {Env} env */
 async function chooseBase(env) {
   const [, base = ''] = /^ARG BASE_IMAGE=(.+)$/mu.exec(await readFile('cluster/Dockerfile', 'utf8')) ?? [];
   await attempt('docker', ['pull', base], { env });
-  if ((await imageId(base, env)) !== null) return { name: 'quorate', base };
+  if ((await imageId(base, env)) !== null) return base;
   const local = await ensureBaseImage(env);
-  process.stdout.write(
-    `warning: ${base} cannot be pulled. The image is built on ${local}; do not publish it\n`,
-  );
-  return { name: 'quorate-local-base', base: local };
+  process.stdout.write(`warning: ${base} cannot be pulled, so the image is built on ${local}\n`);
+  return local;
 }
 
-/** @param {{ tag: string, file: string }} image @param {Env} env */
-async function tryImage({ tag, file }, env) {
+/** @param {string} tag @param {Env} env */
+async function tryImage(tag, env) {
   const name = `quorate-release-${randomUUID()}`;
   /** @param {string[]} args */
   const docker = async (...args) => (await run('docker', args, { env })).trim();
   /** @param {string[]} args */
   const quorate = (...args) =>
     docker('exec', name, 'node', '/usr/local/bin/quorate', ...args, '--timeout', '30s');
-  await docker('load', '--input', file);
   try {
     const options = ['--detach', '--name', name, '--label', `${LABEL}=${name}`, '--network', 'none'];
     await docker('run', ...options, tag, 'start', '--standalone', '--insecure');
@@ -115,7 +121,9 @@ async function tryImage({ tag, file }, env) {
     await docker('restart', name);
     assert.equal(await quorate('get', 'greeting', '-o', 'raw'), 'hello');
     const nodejs = await docker('exec', name, 'node', '--version');
-    process.stdout.write(`tried ${tag} (Node.js ${nodejs}): a node keeps a write across a restart\n`);
+    process.stdout.write(
+      `tried the archive in an image (Node.js ${nodejs}): a node keeps a write across a restart\n`,
+    );
   } finally {
     await attempt('docker', ['rm', '--force', '--volumes', name], { env });
     await docker('image', 'rm', tag);

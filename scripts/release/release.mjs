@@ -11,6 +11,7 @@ import path from 'node:path';
 
 import { run } from '../../test/support/engine/command.mjs';
 import { checksumsOf } from '../../test/support/versions/recordings.mjs';
+import { releaseOf } from '../../test/support/versions/release-edits.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const RELEASE = path.join(ROOT, 'release');
@@ -51,17 +52,9 @@ async function release(clone, files) {
 
 /** @param {string} clone */
 async function describeResult(clone) {
-  const { version, homepage } = JSON.parse(await readFile(path.join(clone, 'package.json'), 'utf8'));
-  const changelog = await readFile(path.join(clone, 'CHANGELOG.md'), 'utf8');
+  const { version } = releaseOf(await readFile(path.join(clone, 'package.json'), 'utf8'));
   const commit = (await run('git', ['rev-parse', '--short', 'HEAD'], { cwd: clone })).trim();
-  const lines = [
-    `release/ has version ${version} of commit ${commit}. Nothing is published: see CONTRIBUTING.md#releases.`,
-  ];
-  if (homepage.includes('/OWNER/')) lines.push('warning: the addresses in package.json still contain OWNER');
-  if (!changelog.includes(`\n## ${version} – 2`)) {
-    lines.push(`warning: CHANGELOG.md has no date for ${version}`);
-  }
-  return lines.join('\n');
+  return `release/ has version ${version} of commit ${commit}. Nothing is published: see CONTRIBUTING.md#releases.`;
 }
 
 /** @param {string} cwd @param {string} program @param {string[]} args */

@@ -1,0 +1,32 @@
+/**
+ * Publishes both packages of `release/`: `node scripts/release/publish-packages.mjs [NPM_OPTION…]`
+ *
+ * npm accepts each version only once. So that a failed job can be repeated, this skips a package that the
+ * registry already has with the same bytes.
+ */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+
+import { attempt } from '../../test/support/engine/command.mjs';
+import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.mjs';
+
+const options = process.argv.slice(2);
+const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));
+if (owner === NO_OWNER) {
+  process.stderr.write('release: this is not a release commit; see CONTRIBUTING.md#releases\n');
+  process.exit(1);
+}
+
+for (const name of ['quorate-client', 'quorate']) {
+  // Without "./", npm would take the path for a GitHub repository.
+  const file = `./release/${name}-${version}.tgz`;
+  const integrity = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`;
+  const published = await attempt('npm', ['view', `${name}@${version}`, 'dist.integrity', ...options]);
+  if (published?.trim() === integrity) {
+    process.stdout.write(`${name}@${version} is already published\n`);
+    continue;
+  }
+  const args = ['publish', file, '--access', 'public', '--loglevel', 'warn', ...options];
+  if (spawnSync('npm', args, { stdio: 'inherit' }).status !== 0) process.exit(1);
+}
