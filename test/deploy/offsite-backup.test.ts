@@ -24,7 +24,7 @@ const ENDPOINT = `http://${STORAGE}:9000`;
 const BACKUPS = '/var/lib/quorate-backup';
 const CONFIG = '/etc/quorate-backup/rclone.conf';
 const INSTALLATION = codeBelow(['docs/operate/install.md'], 'Install', 'sh');
-/** Not a guarantee, only a timeout: npm installs the package on five machines. */
+/** Not a guarantee, only a timeout: the archive is unpacked on five machines. */
 const TIMEOUT_MS = 1_200_000;
 const WAIT_TIMEOUT_MS = 120_000;
 vi.setConfig({ testTimeout: TIMEOUT_MS, hookTimeout: TIMEOUT_MS });

@@ -17,7 +17,7 @@ let site: SystemdSite;
 beforeAll(async () => {
   site = await SystemdSite.start();
   await site.addMachine(HOST);
-  await site.type('npm install --global --ignore-scripts ./quorate-*.tgz');
+  await site.type('tar -xzf quorate-server-*.tar.gz; ln -s $PWD/quorate-*/bin/quorate /usr/local/bin');
   await site.on(HOST, 'echo 127.0.1.1 db1 >>/etc/hosts');
 });
 afterAll(() => site?.[Symbol.asyncDispose]());
@@ -33,7 +33,7 @@ test.each([
 ])('a node with %s is reachable', async (_what, peer, listen) => {
   await site.on(HOST, 'systemctl stop quorate || true');
   await site.type(`quorate certs --dir certs --cluster prod --peers n1=${peer}:7401 --clients root,backup
-    certs/n1/install.sh root@${HOST} quorate-*.tgz`);
+    certs/n1/install.sh root@${HOST} quorate-server-*.tar.gz`);
   await waitFor('both ports', () => site.type(`: </dev/tcp/${HOST}/7400; : </dev/tcp/${HOST}/7401`));
   expect(await site.on(HOST, 'cat /etc/quorate/node.json')).toContain(`"client": "${listen}:7400"`);
 });

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of the installation, a renewal and a restore as the pages have them, with real systemd,
- * ssh and npm. The tests share one cluster, and run in their order.
+ * Runs the commands of the installation, a renewal and a restore as the pages have them, with real systemd
+ * and ssh. The tests share one cluster, and run in their order.
  * @module-tag long
  * @module-tag docker
  * @module-tag systemd
@@ -20,7 +20,7 @@ const BACKUPS = '/var/lib/quorate-backup';
 const INSTALLATION = blocksOf('docs/operate/install.md')
   .flatMap(({ language, code }) => (language === 'sh' ? code : []))
   .join('');
-/** Not a guarantee, only a timeout: npm installs the package on five machines. */
+/** Not a guarantee, only a timeout: the archive is unpacked on five machines. */
 const TIMEOUT_MS = 600_000;
 vi.setConfig({ testTimeout: TIMEOUT_MS, hookTimeout: TIMEOUT_MS });
 

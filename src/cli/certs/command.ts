@@ -82,7 +82,7 @@ changes only addresses, and --renew only certificates. After removing a node, de
 
 Example:
   quorate certs --dir certs --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  certs/n1/install.sh root@10.0.0.1 PACKAGE.tgz   # repeat for n2 and n3
+  certs/n1/install.sh root@10.0.0.1 ARCHIVE.tar.gz   # repeat for n2 and n3
   quorate init --tls certs/root --endpoints 10.0.0.1:7400
   quorate certs --dir certs --peers n4=10.0.0.4:7401   # add a node
   quorate certs --dir certs --clients ci  # add a client

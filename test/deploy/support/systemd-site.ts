@@ -1,7 +1,7 @@
 /**
- * The terminal of an operator and empty machines: containers with systemd, ssh, Node.js and npm from this
- * machine. They share one loopback interface, which has the addresses of the documentation, and have no other
- * network.
+ * The terminal of an operator and empty machines: containers with systemd, ssh and Node.js from this
+ * machine, and without npm. They share one loopback interface, which has the addresses of the documentation,
+ * and have no other network.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
@@ -13,7 +13,7 @@ import { LABEL } from '../../support/engine/cleanup.mjs';
 import { attempt, run } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { ROOT } from '../../tidy/repository.ts';
+import { packServer } from '../../support/versions/server-archive.mjs';
 
 const TERMINAL = 'terminal';
 /** Units of this machine that would change its kernel or disks. The container's targets do not start them. */
@@ -44,15 +44,15 @@ export class SystemdSite implements AsyncDisposable {
     this.#dir = dir;
   }
 
-  /** Only the terminal has the file of the package. */
+  /** Only the terminal has the server archive. */
   static async start(): Promise<SystemdSite> {
     const name = `quorate-systemd-${randomBytes(4).toString('hex')}`;
     const site = new SystemdSite(name, await mkdtemp(path.join(tmpdir(), `${name}-`)));
     try {
-      const packageFile = await site.#pack();
+      const archive = await packServer(site.#dir);
       await site.#importRoot();
       await site.#boot(TERMINAL, ['--network', 'none', '--cap-add', 'NET_ADMIN']);
-      await site.on(TERMINAL, `cat >${path.basename(packageFile)}`, await readFile(packageFile));
+      await site.on(TERMINAL, `cat >${path.basename(archive)}`, await readFile(archive));
       return site;
     } catch (error) {
       await site[Symbol.asyncDispose]();
@@ -90,18 +90,6 @@ export class SystemdSite implements AsyncDisposable {
     await rm(this.#dir, { recursive: true, force: true });
   }
 
-  /**
-   * Returns the file of the package. Installs it once, to fill the cache that replaces the registry in the
-   * machines.
-   */
-  async #pack(): Promise<string> {
-    const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#dir];
-    const file = path.join(this.#dir, (await run('npm', pack, { cwd: ROOT })).trim());
-    const places = ['--prefix', `${this.#dir}/trial`, '--cache', `${this.#dir}/root/root/.npm`];
-    await run('npm', ['install', '--global', '--ignore-scripts', ...places, file]);
-    return file;
-  }
-
   async #boot(machine: string, network: readonly string[]): Promise<void> {
     const container = `${this.#name}-${machine}`;
     const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
@@ -109,8 +97,9 @@ export class SystemdSite implements AsyncDisposable {
     const nodejs = (await programFiles('node', process.execPath))
       .filter(([target]) => target.startsWith('/usr/local/'))
       .map(([target, source]) => `${source}:${target}:ro`);
-    const mounts = ['/usr:/usr:ro', ...nodejs, `${npm}:/opt/npm:ro`];
+    const mounts = ['/usr:/usr:ro', ...nodejs];
     const empty = WITHOUT_WANTS.map((target) => `/usr/lib/systemd/system/${target}.target.wants`);
+    if (npm.startsWith('/usr/') && !npm.startsWith('/usr/local/')) empty.push(npm);
     const permissions = ['seccomp=unconfined', 'apparmor=unconfined', 'systempaths=unconfined'];
     const options = [
       ['--detach', '--tty', '--name', container, '--label', `${LABEL}=${this.#name}`],
@@ -122,7 +111,7 @@ export class SystemdSite implements AsyncDisposable {
     this.#containers.push(container);
     await run('docker', ['run', ...options.flat(), this.#name, 'sh', '-c', INIT, machine]);
     await waitFor('systemd runs', () => this.on(machine, 'systemctl is-system-running'));
-    await this.on(machine, 'ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm');
+    await this.on(machine, '! npm --version');
   }
 
   /** The image has the directories of Debian, and the files that name its users. */
@@ -161,12 +150,10 @@ export class SystemdSite implements AsyncDisposable {
   }
 }
 
-/** Lets root log in to every machine, and makes npm use only its cache. */
+/** Lets root log in to every machine. */
 async function writeHome(home: string): Promise<void> {
   await run('ssh-keygen', ['-t', 'ed25519', '-N', '', '-f', `${home}/.ssh/id_ed25519`]);
   await symlink('id_ed25519.pub', `${home}/.ssh/authorized_keys`);
   await writeFile(`${home}/.ssh/config`, 'StrictHostKeyChecking accept-new\nBatchMode yes\n');
-  const registry = (await run('npm', ['config', 'get', 'registry'])).trim();
-  await writeFile(`${home}/.npmrc`, `registry=${registry}\noffline=true\n`);
   await run('chmod', ['-R', 'go-w', home]);
 }

@@ -8,7 +8,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { PACKAGE_VERSION } from '../../../../src/server/runtime/host/package-files.ts';
 import { codeBelow } from './page.ts';
 import { Site } from './site.ts';
 
@@ -35,7 +34,7 @@ const BROKEN_COPY = 'scp() { command scp "$@"; return 1; }';
 async function install(): Promise<Site> {
   const site = await Site.create();
   for (const address of [...ADDRESSES, '10.0.0.9']) await site.newMachine(address);
-  await site.type(`touch variables quorate-${PACKAGE_VERSION}.tgz`);
+  await site.type('touch variables');
   await site.type(codeBelow(PAGES, 'Install', 'sh').slice(0, 6).join(''));
   await site.type('quorate put app/cache/a kept; until quorate status --check; do sleep 1; done');
   return site;
@@ -89,12 +88,13 @@ test('maintenance deletes nothing and stops no node after a failed step', {
     await paste(site, blocks(heading), `${CTRL_C}; ${fault}`);
     expect.soft(await processOf(site, N3), what).toBe(before);
   };
-  await site.type('touch quorate-0.4.0.tgz');
   const failedBackup = 'quorate() { [ $1 != snapshot ] && command quorate "$@"; }';
   await expectNoRestart('an upgrade without a backup', 'Rolling upgrade', failedBackup);
-  await expectNoRestart('an upgrade without the package', 'Rolling upgrade', BROKEN_COPY);
+  const brokenUpload = 'ssh() { head --bytes=-9 | command ssh "$@"; }';
+  await expectNoRestart('an upgrade with a truncated archive', 'Rolling upgrade', brokenUpload);
   await kill(site, N2);
   await expectNoRestart('an upgrade while a node is down', 'Rolling upgrade', '');
+  await expectNoRestart('a rollback while a node is down', 'Rollback', '');
   await expectNoRestart('a restart while a node is down', 'Restart a node', '');
   await expectNoRestart('a new disk while a node is down', 'Replace a disk', '');
   await expectNoRestart('a larger heap while a node is down', 'Memory is full', '');

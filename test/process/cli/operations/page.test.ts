@@ -14,7 +14,6 @@ import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect } from '../../../../src/client/index.ts';
-import { PACKAGE_VERSION } from '../../../../src/server/runtime/host/package-files.ts';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
 import { readText } from '../../../tidy/repository.ts';
@@ -36,7 +35,9 @@ const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 /** test/deploy/offsite-backup.test.ts and the chart test run the blocks below these headings. */
 const OFF_SITE = /^(?:Configure the bucket|Upload (?:with|on) |Download the backups|Rebuild the site )/u;
 const TEN_LINES = 'Try it in ten lines';
-const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS']);
+/** test/deploy/systemd-upgrade.test.ts runs these. */
+const AFTER_UPGRADE = ['Restore the previous version', 'Remove an old version'];
+const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS', ...AFTER_UPGRADE]);
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
 const UNTIL_HEALTHY = 'until quorate status --check; do sleep 1; done';
@@ -166,7 +167,6 @@ test('every routine block pauses and checks before it stops a member', () => {
 async function install(operator: Operator): Promise<void> {
   for (const address of ADDRESSES) await operator.site.newMachine(address);
   for (const step of [0, 1]) await operator.follow('Install', { step });
-  await operator.site.type(`touch quorate-${PACKAGE_VERSION}.tgz`);
   for (const id of ['n1', 'n2', 'n3']) await operator.addSettings(id, { drills: true });
   expect(await operator.follow('Install', { step: 2 })).toContain('node n1 of prod is running');
   for (const step of [3, 4]) await operator.follow('Install', { step });
@@ -200,8 +200,8 @@ async function secure(operator: Operator): Promise<void> {
   const writer = new SteadyWriter(db);
   try {
     await operator.follow('Restart a node', { node: N1 });
-    await site.type('touch quorate-0.4.0.tgz');
     await operator.follow('Rolling upgrade', { node: N2 });
+    await operator.follow('Rollback', { node: N2 });
     await enlargeHeap(operator);
     await replaceDisk(operator);
   } finally {

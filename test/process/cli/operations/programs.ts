@@ -5,7 +5,6 @@
 
 /** These commands are not run: each program succeeds without an effect, for the given reason. */
 export const NOT_RUN: Readonly<Record<string, string>> = {
-  npm: 'needs a published version. test/package installs the package, and test/process/upgrade upgrades nodes',
   useradd: 'would add a user to this machine. test/deploy/systemd.test.ts runs it in a container',
   chown: 'needs that user',
   chronyc: 'would set the clock of this machine',
@@ -13,7 +12,7 @@ export const NOT_RUN: Readonly<Record<string, string>> = {
 };
 
 /** Turns the paths of a machine into paths in its directory, which is `$root`. */
-const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|var)/#\1$root/\2/#g"`;
+const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|opt|var)/#\1$root/\2/#g"`;
 
 /**
  * Shell scripts that imitate a program. A machine is the directory `$SITE/ADDRESS`.
@@ -30,6 +29,9 @@ export const IMITATED: Readonly<Record<string, string>> = {
   sh: `
     [ "$1" != ./install.sh ] || ${LOCALIZE} -i install.sh node.json
     exec /bin/sh "$@"`,
+
+  // The service user does not exist here, so this drops the arguments that select it and its environment.
+  setpriv: 'shift 6; exec "$@"',
 
   scp: String.raw`
     for word; do

@@ -9,9 +9,16 @@ import { onTestFailed, onTestFinished } from 'vitest';
 import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { Leftovers } from '../../../support/harness/leftovers.mjs';
 import { ROOT } from '../../../tidy/repository.ts';
+import { writeArchive } from './archive.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 
-const MACHINE_DIRECTORIES = ['home', 'etc/systemd/system', 'var/lib/quorate', 'var/log/quorate'];
+const MACHINE_DIRECTORIES = [
+  'home',
+  'etc/systemd/system',
+  'usr/local/bin',
+  'var/lib/quorate',
+  'var/log/quorate',
+];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 /** Replaces the file in one step, because commands that run at the same time may be reading it. */
@@ -57,12 +64,16 @@ export class Site {
       process.stderr.write(site.#transcript);
     });
     await site.#installPrograms();
+    for (const version of ['0.3.0', '0.4.0']) await writeArchive(site.home, version);
     return site;
   }
 
-  /** Replaces the addresses of the documentation with those of this site. */
+  /** Replaces the addresses and the command's path in the documentation with those of this site. */
   localize(text: string): string {
-    return text.replaceAll('127.0.0.1:', `${this.#network}100:`).replaceAll('10.0.0.', this.#network);
+    return text
+      .replaceAll('127.0.0.1:', `${this.#network}100:`)
+      .replaceAll('10.0.0.', this.#network)
+      .replaceAll('/usr/local/bin/', `${this.#dir}/bin/`);
   }
 
   /** Returns the directory that is `/` for the machine with this address of the documentation. */
