@@ -43,6 +43,7 @@ export class LocalNode extends SupervisedProcess {
   /** The default arguments. @readonly */ args;
   #plan;
   #main;
+  #nodejs = process.execPath;
   #isReady = false;
   /**
    * With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it.
@@ -66,8 +67,10 @@ export class LocalNode extends SupervisedProcess {
   /**
    * Runs another program from the next start on, such as another version.
    * @param {string} [main] that of this tree by default
+   * @param {string} [nodejs] the Node.js executable; that of this process by default
    */
-  use(main = MAIN) {
+  use(main = MAIN, nodejs = process.execPath) {
+    this.#nodejs = nodejs;
     this.#main = main;
   }
 
@@ -77,7 +80,7 @@ export class LocalNode extends SupervisedProcess {
    */
   launch(args = this.args) {
     const { cgroup, env, machine, bootstrapping } = this.#plan;
-    const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
+    const command = [this.#nodejs, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
       cgroup === undefined ? command : ['/bin/sh', '-c', ENTER_AND_RUN, cgroup, ...command];
     const keys = args.includes('--tls') ? args[args.lastIndexOf('--tls') + 1] : undefined;
