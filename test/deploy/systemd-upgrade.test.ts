@@ -8,15 +8,14 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 
 import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../src/wire/versions.ts';
-import { codeBelow } from '../process/cli/operations/page.ts';
+import { codeBelow, NEW_VERSION as NEW, OLD_VERSION as OLD } from '../process/cli/operations/page.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { SystemdSite } from './support/systemd-site.ts';
 
-const PAGES = ['install', 'upgrades', 'disaster-recovery'].map((name) => `docs/operate/${name}.md`);
+const PAGES = ['install', 'upgrades'].map((name) => `docs/operate/${name}.md`);
 const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = NODES;
 const JOBS = '10.0.0.9';
-const [OLD, NEW] = ['0.3.0', '0.4.0'];
 const NEW_ARCHIVE = `quorate-server-${NEW}.tar.gz`;
 const NEW_LEVEL = FEATURE_LEVELS.max + 1;
 const VERSIONS = '/opt/quorate/versions.sh';

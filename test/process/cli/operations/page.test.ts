@@ -35,8 +35,10 @@ const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 /** test/deploy/offsite-backup.test.ts and the chart test run the blocks below these headings. */
 const OFF_SITE = /^(?:Configure the bucket|Upload (?:with|on) |Download the backups|Rebuild the site )/u;
 const TEN_LINES = 'Try it in ten lines';
+/** This is not routine: like every restore, it stops all nodes. */
+const RESTORE_PREVIOUS = 'Restore the previous version';
 /** test/deploy/systemd-upgrade.test.ts runs these. */
-const AFTER_UPGRADE = ['Restore the previous version', 'Remove an old version'];
+const AFTER_UPGRADE = [RESTORE_PREVIOUS, 'Remove an old version'];
 const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS', ...AFTER_UPGRADE]);
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
@@ -155,8 +157,9 @@ test('the text of the steps names only commands that are in a block', () => {
 });
 
 test('every routine block pauses and checks before it stops a member', () => {
-  const stops = RUNBOOKS.flatMap(blocksOf).filter(({ code }) =>
-    /systemctl (?:stop|restart) quorate(?!-)/u.test(code),
+  const stops = RUNBOOKS.flatMap(blocksOf).filter(
+    ({ heading, code }) =>
+      heading !== RESTORE_PREVIOUS && /systemctl (?:stop|restart) quorate(?!-)/u.test(code),
   );
   expect(stops).not.toEqual([]);
   for (const { code } of stops) {

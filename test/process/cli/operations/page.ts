@@ -1,5 +1,8 @@
 import { readText } from '../../../tidy/repository.ts';
 
+export const OLD_VERSION: string = JSON.parse(readText('package.json')).version;
+export const NEW_VERSION = OLD_VERSION.replace(/(?<=\.)(\d+)\..*/u, (_, minor) => `${Number(minor) + 1}.0`);
+
 /** Matches a heading, or a code block with its indentation and language. */
 const PART = /^#+ (?<heading>.+)$|^(?<indent> *)```(?<language>\w*)\n(?<code>[^]*?)^ *```$/gmu;
 
@@ -15,12 +18,19 @@ export interface Block {
 export function blocksOf(page: string): readonly Block[] {
   const blocks: Block[] = [];
   let heading = '';
-  for (const { groups = {} } of readText(page).matchAll(PART)) {
+  for (const { groups = {} } of readPage(page).matchAll(PART)) {
     const { indent = '', language = '', code } = groups;
     if (code === undefined) heading = groups['heading'] ?? '';
     else blocks.push({ heading, language, code: code.replaceAll(new RegExp(`^${indent}`, 'gmu'), '') });
   }
   return blocks;
+}
+
+/** A release does not update the example versions of the upgrade guide, so this does. */
+function readPage(page: string): string {
+  const text = readText(page);
+  if (page !== 'docs/operate/upgrades.md') return text;
+  return text.replaceAll(/0\.([34])\.0/gu, (_, minor) => (minor === '3' ? OLD_VERSION : NEW_VERSION));
 }
 
 /** Returns the code of the blocks in one language below a heading. Throws if there is none. */

@@ -10,6 +10,7 @@ import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { Leftovers } from '../../../support/harness/leftovers.mjs';
 import { ROOT } from '../../../tidy/repository.ts';
 import { writeArchive } from './archive.ts';
+import { NEW_VERSION, OLD_VERSION } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 
 const MACHINE_DIRECTORIES = [
@@ -64,7 +65,7 @@ export class Site {
       process.stderr.write(site.#transcript);
     });
     await site.#installPrograms();
-    for (const version of ['0.3.0', '0.4.0']) await writeArchive(site.home, version);
+    for (const version of [OLD_VERSION, NEW_VERSION]) await writeArchive(site.home, version);
     return site;
   }
 
