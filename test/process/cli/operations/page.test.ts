@@ -17,7 +17,7 @@ import { connect } from '../../../../src/client/index.ts';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
 import { readText } from '../../../tidy/repository.ts';
-import { blocksOf, codeBelow } from './page.ts';
+import { blocksOf, codeBelow, OLD_VERSION } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 import { Site } from './site.ts';
 
@@ -397,7 +397,8 @@ async function loseMajority(operator: Operator): Promise<void> {
     await site.newMachine(address);
   }
   await operator.follow('Save the data of a stopped node');
-  await site.type(`certs/n2/install.sh root@${N2}; certs/n3/install.sh root@${N3}`);
+  const archive = `quorate-server-${OLD_VERSION}.tar.gz`;
+  await site.type(`certs/n2/install.sh root@${N2} ${archive}; certs/n3/install.sh root@${N3} ${archive}`);
   await operator.follow('Restore with systemd', {
     adapt: (code) => code.replace(/restore\.sh .*/u, 'restore.sh rescued-n1-*.snapshot <<<prod'),
   });
