@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { sdkOf, THIS_CHECKOUT } from './checkout.mjs';
 import { startQuorate } from './contenders/quorate.mjs';
 
+const PASSWORD = 'benchmark';
 const TTL_MS = 10_000;
 const MAX_EXPIRY_MS = 15_000;
 const MAX_MEDIAN_MS = 250;
@@ -52,8 +53,9 @@ const { values: flags, positionals } = parseArgs({
   },
 });
 const { connect, QuorateError } = await sdkOf(flags.checkout);
-const cluster = await startQuorate({ checkout: flags.checkout, hasRules: true });
+const cluster = await startQuorate({ checkout: flags.checkout });
 try {
+  await enableRules(cluster.addressOf(await cluster.leader()));
   await fill('keys/a/', 34_000);
   await fill('keys/b/', 166_000);
   const root = await connectAs('root');
@@ -79,11 +81,33 @@ function compareValues(db, length, target) {
   return db.txn({ when: Array.from({ length }, () => comparison), do: [{ put: 'own', value: '' }] });
 }
 
+/** Adds the users `root` and `bench`, and enables RBAC. @param {string} address */
+async function enableRules(address) {
+  const { derivePasswordKey } = await import(
+    new URL('../../dist/server/access/authentication/passwords.js', import.meta.url).href
+  );
+  const { hash: passwordHash } = await derivePasswordKey(PASSWORD);
+  const user = 'bench';
+  const role = 'bench';
+  const changes = [
+    { type: 'addUser', user: 'root', passwordHash },
+    { type: 'grantRole', user: 'root', role: 'root' },
+    { type: 'addUser', user, passwordHash },
+    { type: 'addRole', role },
+    { type: 'grant', role, grant: { permission: 'readwrite', keys: { start: '', end: null } } },
+    { type: 'grantRole', user, role },
+    { type: 'setEnabled', isOn: true },
+  ];
+  const request = { method: 'POST', headers: { 'quorate-request': '1' }, body: JSON.stringify(changes) };
+  const response = await fetch(`http://${address}/v1/access`, request);
+  if (!response.ok) throw new Error(`the rules were rejected: ${await response.text()}`);
+}
+
 /** @param {string} user */
 async function connectAs(user) {
   const leader = await cluster.leader();
   const server = cluster.servers.find((each) => flags.follower && each !== leader) ?? leader;
-  const options = { user, password: 'benchmark', discover: false };
+  const options = { user, password: PASSWORD, discover: false };
   return await connect(`quorate://${cluster.addressOf(server)}`, options);
 }
 

@@ -66,6 +66,10 @@ export class Generator {
     this.#measured.catch(() => {});
   }
 
+  get pid() {
+    return Number(this.#child.pid);
+  }
+
   /** Resolves when the generator ends by itself. */
   get measured() {
     return this.#measured;
@@ -107,7 +111,7 @@ export class Generator {
 
   /** @param {readonly number[]} serverPids @returns {Promise<Measured>} */
   async #read(serverPids) {
-    const client = Number(this.#child.pid);
+    const client = this.pid;
     /** @type {import('./processes.mjs').CpuReading | null} */
     let before = null;
     /** @type {Measured['cpu']} */

@@ -40,9 +40,10 @@ export function putsPerTxn(valueBytes) {
 /**
  * @param {import('./load.mjs').Order['keys']} kind
  * @param {number} first of sequential ones
+ * @param {number} [keySpace] the number of uniform ones
  * @returns {() => number}
  */
-export function keyChooser(kind, first) {
+export function keyChooser(kind, first, keySpace = KEY_COUNT) {
   switch (kind) {
     case 'sequential': {
       let next = first;
@@ -53,7 +54,7 @@ export function keyChooser(kind, first) {
       return () => scattered(next++);
     }
     case 'uniform':
-      return () => Math.floor(Math.random() * KEY_COUNT);
+      return () => Math.floor(Math.random() * keySpace);
     case 'zipf':
       return zipf();
   }

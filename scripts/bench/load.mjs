@@ -5,24 +5,25 @@
  * drivers/etcd-load.go does the same in Go.
  * @typedef {object} Driver
  * @property {(key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>} put
- * @property {(key: string) => Promise<unknown>} [get] linearizable
+ * @property {(key: string, options?: { timeoutMs: number }) => Promise<unknown>} [get] linearizable
  * @property {(key: string) => Promise<unknown>} [localGet] from one node's own state
  * @property {() => Promise<unknown>} [lock] waits for the one lock that all clients want, and releases it
  * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once
  *   it has begun
  * @property {() => Promise<unknown>} close
  *
- * @typedef {(targets: readonly string[], checkout?: string) => Promise<Driver>} OpenDriver
+ * @typedef {(targets: readonly string[], checkout?: string, tls?: string) => Promise<Driver>} OpenDriver
  *
  * @typedef {object} Order
  * @property {string} contender
  * @property {string | undefined} [checkout] of Quorate, whose SDK is used
  * @property {readonly string[]} targets
+ * @property {string | undefined} [tls] the directory with the client's certificate
  * @property {'put' | 'get' | 'localGet' | 'lock'} operation
  * @property {number} putShare of the operations; the others are `operation`
  * @property {'sequential' | 'scattered' | 'uniform' | 'zipf'} keys
  * @property {number} firstKey
- * @property {number} [keySpace] sequential keys wrap around after this many. Only in Go
+ * @property {number} [keySpace] the number of uniform keys. In Go, sequential keys wrap around there
  * @property {number} valueBytes
  * @property {number | undefined} [ttlMs] of the keys that are put; only for Quorate
  * @property {number} outstanding in a closed loop: so many requests at any time
@@ -35,12 +36,19 @@
  * @property {number} measureMs
  * @property {number} count above 0: end after so many requests
  * @property {boolean} tellAcks
+ * @property {boolean} [recordsCalls] an open loop waits for its last calls, and lists all calls in the result
  * @property {number} watchers of all keys, in the same client
  * @property {boolean} [awaitsMore] after the result, further orders are read from standard input, one on each
  *   line. Not in Go
  *
  * @typedef {{ seconds: number, early: number, offered: number, done: number, failed: number, p50Ms: number,
- *   p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number }} Result
+ *   p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number, lastError: string,
+ *   calls?: readonly Call[] }} Result `lastError` is empty if no request failed
+ *
+ * @typedef {object} Call
+ * @property {number} endedAt in milliseconds of the epoch
+ * @property {number} latencyMs since the call was due, so a stalled client cannot hide a delay
+ * @property {boolean} isOk
  */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
@@ -61,7 +69,6 @@ const DRIVERS = {
   etcd3: () => import('./drivers/etcd3.mjs'),
   level: () => import('./drivers/level.mjs'),
   quorate: () => import('./drivers/quorate.mjs'),
-  rules: () => import('./drivers/quorate-user.mjs'),
 };
 
 /** The requests of one order. */
@@ -75,6 +82,10 @@ class Load {
   #tally = { measuring: false, begunAt: 0, endedAt: 0, begun: 0, settled: 0, offered: 0, done: 0, failed: 0 };
   /** @type {number[]} */
   #latenciesMs = [];
+  /** @type {Call[]} */
+  #calls = [];
+  /** @type {(Error & { code?: string }) | null} */
+  #lastError = null;
   #watchLoad = new WatchLoad(() => this.#tally.measuring);
 
   /** @param {Order} order @param {readonly Driver[]} drivers */
@@ -82,7 +93,7 @@ class Load {
     this.#order = order;
     this.#drivers = drivers;
     this.#values = Array.from({ length: 64 }, () => new Uint8Array(randomBytes(order.valueBytes)));
-    this.#nextKey = keyChooser(order.keys, order.firstKey);
+    this.#nextKey = keyChooser(order.keys, order.firstKey, order.keySpace);
   }
 
   async run() {
@@ -123,6 +134,8 @@ class Load {
       p99Ms: percentile(this.#latenciesMs, 0.99),
       maxMs: percentile(this.#latenciesMs, 1),
       ...this.#watchLoad.result(),
+      lastError: this.#lastError === null ? '' : `${this.#lastError.code}: ${this.#lastError.message}`,
+      calls: this.#calls,
     };
   }
 
@@ -164,6 +177,9 @@ class Load {
   async #openLoop() {
     const startedAt = performance.now();
     const maxUnanswered = Math.max(1_000, (this.#order.perSecond * this.#order.timeoutMs) / 1_000);
+    const timeOf = (/** @type {number} */ call) => startedAt + (1_000 * call) / this.#order.perSecond;
+    /** @type {Promise<void>[]} */
+    const recordings = [];
     let due = 0;
     while (!this.#isOver()) {
       const dueByNow = ((performance.now() - startedAt) / 1_000) * this.#order.perSecond;
@@ -172,13 +188,23 @@ class Load {
         due < until && !this.#isOver();
         due += 1
       ) {
-        if (this.#tally.begun - this.#tally.settled < maxUnanswered) void this.#request(this.#driverFor(due));
-        else if (this.#tally.measuring) this.#tally.offered += 1;
+        const isSent = this.#tally.begun - this.#tally.settled < maxUnanswered;
+        if (!isSent && this.#tally.measuring) this.#tally.offered += 1;
+        const outcome = isSent && this.#request(this.#driverFor(due));
+        if (this.#order.recordsCalls === true) recordings.push(this.#record(outcome, timeOf(due)));
       }
       // Sleeps at low rates, because the measured processes need the processors.
-      const nextMs = ((due + 1) / this.#order.perSecond) * 1_000 - (performance.now() - startedAt);
+      const nextMs = timeOf(due) - performance.now();
       await new Promise((resolve) => setTimeout(resolve, Math.max(1, nextMs)));
     }
+    await Promise.all(recordings);
+  }
+
+  /** @param {Promise<boolean> | false} outcome false if the call was not sent @param {number} dueAt */
+  async #record(outcome, dueAt) {
+    const isOk = await outcome;
+    const now = performance.now();
+    this.#calls.push({ endedAt: performance.timeOrigin + now, latencyMs: now - dueAt, isOk });
   }
 
   /**
@@ -194,7 +220,7 @@ class Load {
     const begunAt = performance.now();
     return this.#operationFor(driver, number, key).then(
       () => this.#answered(key, begunAt),
-      () => this.#rejected(),
+      (/** @type {Error} */ error) => this.#rejected(error),
     );
   }
 
@@ -211,7 +237,9 @@ class Load {
     return true;
   }
 
-  #rejected() {
+  /** @param {Error} error */
+  #rejected(error) {
+    this.#lastError = error;
     this.#tally.settled += 1;
     if (this.#tally.measuring) this.#tally.failed += 1;
     return false;
@@ -221,19 +249,19 @@ class Load {
   #operationFor(driver, number, key) {
     const name = keyOf(key);
     const value = this.#values[number % this.#values.length] ?? new Uint8Array();
-    const isPut =
-      this.#order.operation === 'put' || (this.#order.putShare > 0 && Math.random() < this.#order.putShare);
-    if (isPut) {
+    const { operation, putShare, recordsCalls, timeoutMs } = this.#order;
+    if (operation === 'put' || (putShare > 0 && Math.random() < putShare)) {
       return driver.put(
         name,
         this.#order.watchers > 0 ? stamped(value) : value,
-        this.#order.timeoutMs,
+        timeoutMs,
         this.#order.ttlMs,
       );
     }
-    const call = driver[this.#order.operation];
-    if (call === undefined) throw new Error(`${this.#order.contender} has no ${this.#order.operation}`);
-    return call(name, value, this.#order.timeoutMs);
+    const call = driver[operation];
+    if (call === undefined) throw new Error(`${this.#order.contender} has no ${operation}`);
+    // Recorded calls need the same deadline as in Go. Other reads use the client's default.
+    return call(name, recordsCalls === true ? { timeoutMs } : undefined);
   }
 }
 
@@ -250,9 +278,11 @@ async function carryOut(order) {
   if (openDriver === undefined) throw new Error(`no driver for ${order.contender}`);
   const { open } = await openDriver();
   const drivers = await Promise.all(
-    Array.from({ length: order.clients }, () => open(order.targets, order.checkout)),
+    Array.from({ length: order.clients }, () => open(order.targets, order.checkout, order.tls)),
   );
-  process.stdout.write(`${JSON.stringify(await new Load(order, drivers).run())}\n`);
+  const result = await new Load(order, drivers).run();
+  // A list of calls exceeds the pipe's buffer, and `process.exit` would truncate it.
+  await new Promise((resolve) => process.stdout.write(`${JSON.stringify(result)}\n`, resolve));
   await Promise.all(drivers.map((driver) => driver.close()));
 }
 

@@ -1,8 +1,7 @@
 /** Runs workloads on a fresh cluster of one contender. */
-import { GO } from '../../test/support/programs/go-programs.mjs';
-import { etcdGenerator } from './contenders/etcd.mjs';
 import { WarmGenerator } from './generator.mjs';
 import { KEY_COUNT } from './keys.mjs';
+import { fill } from './scenarios/fill.mjs';
 import { PHASES } from './workloads.mjs';
 
 /**
@@ -11,8 +10,6 @@ import { PHASES } from './workloads.mjs';
  * @typedef {Omit<Trial, 'instance' | 'generator'> & { repeat: number }} Turn one contender in one repeat
  * @typedef {import('./run.mjs').Sample} Sample
  */
-
-const FILL_TXN_PUTS = 100;
 
 /**
  * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so
@@ -30,8 +27,12 @@ export async function* measure(turn, workloads) {
 
 /** @param {Turn} turn @param {readonly Workload[]} workloads @returns {AsyncGenerator<Sample>} */
 async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
-  const { nodes = 3, canDelayFsync = false, hasQuorateTimeouts = false } = workloads[0] ?? {};
-  const started = settings.contender.start(nodes, { canDelayFsync, hasQuorateTimeouts });
+  const { nodes = 3, canDelayFsync = false, hasQuorateTimeouts = false, plain } = workloads[0] ?? {};
+  const started = settings.contender.start(nodes, {
+    canDelayFsync,
+    hasQuorateTimeouts,
+    isSecured: plain !== undefined,
+  });
   const generator = new WarmGenerator(settings.name);
   /** @type {Promise<void> | undefined} */
   let filled;
@@ -41,7 +42,7 @@ async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
     try {
       const trial = { ...settings, generator, instance: await started };
       if (PHASES.indexOf(phase) >= PHASES.indexOf('gets') && settings.contender.isBound !== true) {
-        await (filled ??= fill(trial));
+        await (filled ??= fill(trial, Math.ceil(KEY_COUNT * settings.scale)));
       }
       yield { ...about, figures: await run(trial) };
     } catch (error) {
@@ -55,20 +56,4 @@ async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
     (instance) => instance.stop(),
     () => undefined,
   );
-}
-
-/** Writes every key, so that gets find a value and puts replace one. @param {Trial} trial */
-async function fill({ contender, generator, instance, scale }) {
-  const targets = [instance.addressOf(await instance.leader())];
-  const count = Math.ceil(KEY_COUNT * scale);
-  if (contender.requires === GO) {
-    // Transactions take a fraction of the time, but only the generator in Go has them.
-    const order = { txnPuts: FILL_TXN_PUTS, count: Math.ceil(count / FILL_TXN_PUTS), outstanding: 8 };
-    await generator.measure({ ...contender, generator: etcdGenerator }, targets, {
-      ...order,
-      keys: 'sequential',
-    });
-  } else {
-    await generator.measure(contender, targets, { keys: 'sequential', count, outstanding: 1_000 });
-  }
 }

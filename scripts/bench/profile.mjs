@@ -44,7 +44,11 @@ const quorate = contenderNamed('quorate');
 const clientDirectory = await mkdtemp(path.join(tmpdir(), 'quorate-profile-'));
 /** Uses the separate modules instead of the bundle, so that the profile contains their names. */
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
-const cluster = await startQuorate({ env: { NODE_OPTIONS: '--inspect=127.0.0.1:0' }, main });
+const cluster = await startQuorate({
+  env: { NODE_OPTIONS: '--inspect=127.0.0.1:0' },
+  main,
+  isSecured: workload.plain !== undefined,
+});
 try {
   for (const each of await measure(workload.order)) await print(each);
 } finally {
@@ -56,8 +60,9 @@ try {
 async function measure(order) {
   const leader = await cluster.leader();
   const follower = cluster.servers.find((server) => server.id !== leader.id) ?? leader;
+  const { tls } = cluster;
   const targets = [cluster.addressOf(leader)];
-  const fill = await generate(quorate, 'quorate', targets, { keys: 'sequential', count: KEY_COUNT });
+  const fill = await generate(quorate, 'quorate', targets, { keys: 'sequential', count: KEY_COUNT, tls });
   await fill.measured;
   const nodes = [leader, follower];
   const inspectors = await Promise.all(nodes.map((server) => Inspector.open(cluster.inspectorOf(server))));
@@ -69,7 +74,7 @@ async function measure(order) {
   const window = { warmupMs: 1_000, measureMs: Number(flags.seconds) * 1_000 };
   const pids = nodes.map((server) => server.pid);
   const loopShares = pids.map(watchLoopShare);
-  const generator = await generate(profiledClient, 'quorate', targets, { ...order, ...window }, pids);
+  const generator = await generate(profiledClient, 'quorate', targets, { ...order, ...window, tls }, pids);
   const { result, cpu } = await generator.measured;
   const shares = loopShares.map((shareNow) => shareNow());
   const profiles = await Promise.all(inspectors.map((each) => each.stopProfile()));

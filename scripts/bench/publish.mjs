@@ -69,12 +69,30 @@ Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless 
 
 - **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
   therefore show how running nodes respond to a new load.
-- **Idle usage** is measured on that cluster immediately after the gets.
+- **Idle usage** is measured on that cluster for 10 s, once it has settled after the gets. The benchmark waits for 30 to 90 s, until three consecutive
+  5 s samples differ by at most 30% in CPU time and 5% in memory.
+- **Rows with mTLS and RBAC** repeat the gets and puts on a second cluster, which requires certificates from clients and peers. The client's certificate
+  names a user whose role covers one prefix. Each run checks that a key outside it and a client without a certificate are rejected. etcd serves HTTP on a
+  separate port, as it recommends for production.
 - **Large puts, jobs and the lock** each start on a new cluster.
 - **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key. etcd's client also sends
   keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node.
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
+
+**Maintenance under load** uses 500,000 keys. One client with all three endpoints starts 1,000 calls per second, one in five a put, whether or not
+earlier calls have returned. Latency counts from the time at which a call was due, and includes failed calls. A call fails if it returns an error or
+takes more than 5 s. The benchmark adds no retries to those of the clients: Quorate's SDK retries a put whose outcome is unknown, and etcd's client does not.
+
+| phase | procedure |
+|---|---|
+| backup | Run \`snapshot save\` with a follower as the endpoint |
+| follower restart | Send SIGTERM, and start the node when it has exited |
+| leader kill | Send SIGKILL, and start the node when there is a new leader |
+| node replacement | Kill a follower, erase its data, and start it. For etcd, remove and add the member before the start |
+
+A backup is done when its command exits. The other procedures are done when the node is a voter and has applied a new write. Latencies and failures also
+cover the 6 s after each procedure.
 
 ## Results
 

@@ -1,8 +1,8 @@
 /** Formats a run as Markdown: first the comparison, then all figures. */
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
-import { COSTS, FIGURE_NAMES, FIGURES } from './figure-names.mjs';
+import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.mjs';
 import { EARLY_MS } from './generator.mjs';
-import { WORKLOADS } from './workloads.mjs';
+import { MAINTENANCE, WORKLOADS } from './workloads.mjs';
 
 /**
  * @typedef {import('./run.mjs').Run} Run
@@ -22,7 +22,11 @@ export function report(run) {
     ...ofEarlierRuns(run),
     ...warnings(run),
     overview(run),
-    ...measuredWorkloads(run).map((each) => details(run, each)),
+    ...securityCost(run),
+    ...measuredWorkloads(run).map(
+      (each) =>
+        `### ${each.name}: ${each.about}\n\n${each === MAINTENANCE ? maintenanceDetails(run) : details(run, each)}`,
+    ),
   ].join('\n\n');
 }
 
@@ -33,6 +37,7 @@ const SUMMARY_ROWS = [
   ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
   ["The same, etcd with Quorate's timeouts", 'F1t', 'freezeMs', ' ms'],
   ["64 concurrent writers, each store's own client", 'W2', 'opsPerSecond', ' writes/s'],
+  ['The same, with mTLS and RBAC', 'W2s', 'opsPerSecond', ' writes/s'],
   ["64 concurrent writers, etcd's client", 'W2go', 'opsPerSecond', ' writes/s'],
   ['64 concurrent writers, 16 KiB values', 'V1', 'opsPerSecond', ' writes/s'],
   ['One writer', 'W1', 'opsPerSecond', ' writes/s'],
@@ -41,6 +46,8 @@ const SUMMARY_ROWS = [
   ['2,000 quiet clients: time until all see a change', 'N2000', 'changeMs', ' ms'],
   ['Idle memory of the largest node, 100,000 keys', 'I1', 'rssMib', ' MiB'],
   ['Follower catch-up after 100,000 writes', 'S1', 'caughtUpMs', ' ms'],
+  ['Replacing a node under load, 500,000 keys', 'U1', 'replacementSeconds', ' s'],
+  ['The longest call during that replacement', 'U1', 'replacementMaxMs', ' ms'],
 ];
 
 /** Formats the medians of the main workloads as a table. @param {Run} run */
@@ -77,9 +84,14 @@ function valuesOf(run, workload, contender, name) {
  * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
 export function ratiosOf(run, workload, contender, name) {
-  const peer = new Map(samplesOf(run, workload, PEER).map(({ repeat, value }) => [repeat, value[name]]));
-  return samplesOf(run, workload, contender)
-    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (peer.get(repeat) ?? Number.NaN))
+  return ratiosByRepeat(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
+}
+
+/** @param {ReturnType<typeof samplesOf>} samples @param {typeof samples} bases @param {FigureName} name */
+function ratiosByRepeat(samples, bases, name) {
+  const base = new Map(bases.map(({ repeat, value }) => [repeat, value[name]]));
+  return samples
+    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (base.get(repeat) ?? Number.NaN))
     .filter((ratio) => Number.isFinite(ratio));
 }
 
@@ -207,5 +219,52 @@ function details(run, workload) {
       spread(ratiosOf(run, workload, contender, workload.compared[0])),
     ]);
   const head = ['', ...names.map((name) => FIGURES[name]), `ratio to etcd: ${FIGURES[workload.compared[0]]}`];
-  return `### ${workload.name}: ${workload.about}\n\n${table([head, ...rows])}`;
+  return table([head, ...rows]);
+}
+
+/** Compares each secured workload with its plain one, if both were measured. @param {Run} run */
+function securityCost(run) {
+  const names = /** @type {const} */ (['opsPerSecond', 'serverCpuUs', 'clientCpuUs']);
+  const rows = measuredWorkloads(run).flatMap((secured) => {
+    const { plain } = secured;
+    if (plain === undefined) return [];
+    return contendersOf(run).flatMap((contender) => {
+      const before = samplesOf(run, plain, contender);
+      const after = samplesOf(run, secured, contender);
+      if (before.length === 0 || after.length === 0) return [];
+      const cells = names.map((name) => {
+        const medians = [plain, secured].map((each) => figure(median(valuesOf(run, each, contender, name))));
+        return `${medians.join(' → ')} (${figure(median(ratiosByRepeat(after, before, name)))}x)`;
+      });
+      return [[plain.about, contender, ...cells]];
+    });
+  });
+  if (rows.length === 0) return [];
+  return [
+    '### The cost of mTLS and RBAC',
+    'Each cell shows the median without and with security, and the median of the per-run ratios.',
+    table([['workload', 'system', ...names.map((name) => FIGURES[name])], ...rows]),
+  ];
+}
+
+/** @param {Run} run */
+function maintenanceDetails(run) {
+  const contenders = contendersOf(run).filter((each) => samplesOf(run, MAINTENANCE, each).length > 0);
+  const rows = MAINTENANCE_PHASES.flatMap(({ phase, about }) =>
+    contenders.map((contender) => {
+      const values = (/** @type {FigureName} */ name) => valuesOf(run, MAINTENANCE, contender, name);
+      return [
+        about,
+        contender,
+        phase === 'steady' ? '-' : spread(values(`${phase}Seconds`)),
+        spread(values(`${phase}P99Ms`)),
+        spread(values(`${phase}MaxMs`)),
+        values(`${phase}Failed`).join(', '),
+      ];
+    }),
+  );
+  return table([
+    ['phase', 'system', 'duration, s', 'p99 ms', 'longest call, ms', 'failed calls in each run'],
+    ...rows,
+  ]);
 }

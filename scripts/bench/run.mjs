@@ -124,7 +124,7 @@ async function readRun(file) {
  * @param {Run} to
  * @param {Run} rest
  */
-function addRest(to, rest) {
+function assertSameSettings(to, rest) {
   for (const key of /** @type {const} */ ([
     'machine',
     'node',
@@ -137,6 +137,11 @@ function addRest(to, rest) {
       throw new Error(`${flags.rest}: ${key} is ${rest[key]} there, ${to[key]} here`);
     }
   }
+}
+
+/** @param {Run} to @param {Run} rest */
+function addRest(to, rest) {
+  assertSameSettings(to, rest);
   to.contenders = { ...rest.contenders, ...to.contenders };
   const measured = new Set(to.samples.map(({ workload }) => workload));
   const others = rest.samples.filter(({ workload }) => !measured.has(workload));
@@ -170,6 +175,8 @@ async function measureAll() {
     scale: Number(flags.scale),
     samples: [],
   };
+  // A mismatch must show before the run spends its time and overwrites the saved results.
+  if (kept !== undefined) assertSameSettings({ ...result, repeats: Number(flags.repeats) }, kept);
   await addSamples(result, contenders, workloads);
   return result;
 }

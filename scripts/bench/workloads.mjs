@@ -25,6 +25,7 @@
  * @property {true} [canDelayFsync] its servers run under contenders/delay-fsync.c
  * @property {true} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election
  *   timeout
+ * @property {Workload} [plain] set if the cluster uses mTLS and RBAC: the same workload without them
  * @property {true} [onlyQuorate]
  * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
  * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and
@@ -39,9 +40,11 @@ import { growth } from './scenarios/growth.mjs';
 import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
 import { idleWorkers, jobs } from './scenarios/jobs.mjs';
 import { largeStore } from './scenarios/large-store.mjs';
+import { maintenance } from './scenarios/maintenance.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { quietFleet } from './scenarios/quiet-fleet.mjs';
 import { requests } from './scenarios/requests.mjs';
+import { assertSecured } from './scenarios/secured.mjs';
 import { slowLeader } from './scenarios/slow-leader.mjs';
 import { putsDuringTransfers } from './scenarios/transfers.mjs';
 
@@ -74,6 +77,24 @@ const F1 = {
   ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
   compared: ['killMs', 'freezeMs'],
 };
+/** @type {Workload} */
+export const MAINTENANCE = {
+  name: 'U1',
+  about: 'maintenance under load',
+  compared: [
+    'backupSeconds',
+    'backupMaxMs',
+    'followerRestartSeconds',
+    'followerRestartMaxMs',
+    'leaderKillSeconds',
+    'leaderKillMaxMs',
+    'replacementSeconds',
+    'replacementMaxMs',
+  ],
+  cluster: 'U1',
+  phase: 'new',
+  run: maintenance,
+};
 const N2000 = ofFleet(2_000);
 
 /** What `npm run bench` measures by default, in the order of the report. @type {readonly Workload[]} */
@@ -84,6 +105,7 @@ export const DEFAULT_WORKLOADS = [
   onNewCluster(W2),
   R1,
   R2,
+  ...[W1, W2, R1, R2].map(secured),
   {
     ...steady('V1', '64 concurrent puts, 16 KiB values', { outstanding: 64, valueBytes: 16_384 }),
     cluster: 'V1',
@@ -117,6 +139,7 @@ export const DEFAULT_WORKLOADS = [
     run: putsDuringTransfers,
     onlyQuorate: true,
   },
+  MAINTENANCE,
   ofLargeStore('D1', '1 million keys', { keys: 1_000_000, valueBytes: 256 }),
   ofLargeStore('D2', '1 GiB, 16 KiB values', { keys: 65_536, valueBytes: 16_384 }),
   ofQueue('Q2', 'job queue, 64 workers in one client', { clients: 1, concurrency: 64 }),
@@ -287,6 +310,22 @@ function onNewCluster({ name, about, order }) {
   return {
     ...steady(`${name}new`, `${about}, new cluster`, { ...order, ...FIRST_LOAD }),
     phase: 'first load',
+  };
+}
+
+/** @param {Workload} plain @returns {Workload} */
+function secured(plain) {
+  return {
+    ...plain,
+    name: `${plain.name}s`,
+    about: `${plain.about}, mTLS and RBAC`,
+    cluster: 'secured',
+    plain,
+    async run(trial) {
+      const figures = await plain.run(trial);
+      await assertSecured(trial);
+      return figures;
+    },
   };
 }
 

@@ -5,7 +5,10 @@ import { run } from '../../../test/support/engine/command.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
 import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.mjs';
+import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.mjs';
 import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
+
+/** @typedef {import('./servers.mjs').Place} Place */
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
@@ -26,28 +29,30 @@ export async function etcdGenerator() {
 }
 
 /** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
-export async function startEtcd(program, nodes, { canDelayFsync = false, hasQuorateTimeouts = false } = {}) {
+export async function startEtcd(
+  program,
+  nodes,
+  { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false } = {},
+) {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
-  const layout = { servers: nodes, portsEach: 2, canDelayFsync };
-  const cluster = await launchServers(layout, ({ id, dataDir, ports }, all) => {
-    const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
+  const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, canDelayFsync, isSecured };
+  const cluster = await launchServers(layout, (place, all) => {
     const flags = {
-      name: id,
-      'data-dir': dataDir,
-      'listen-client-urls': client,
-      'advertise-client-urls': client,
-      'listen-peer-urls': peer,
-      'initial-advertise-peer-urls': peer,
-      'initial-cluster': all.map((each) => `${each.id}=http://127.0.0.1:${each.ports[1]}`).join(','),
-      'log-level': 'error',
-      ...(hasQuorateTimeouts ? QUORATE_TIMEOUTS : {}),
+      ...flagsOf(place, all, isSecured ? 'https' : 'http'),
+      ...(hasQuorateTimeouts && QUORATE_TIMEOUTS),
+      ...(isSecured && tlsFlagsOf(place)),
     };
     return { program, args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
   });
-  await cluster.whenReady(() => leaderOf(cluster));
+  const tls = cluster.tlsOf('root');
+  const root = tls === undefined ? undefined : rootClient(etcdctl, tls);
+  await cluster.whenReady(async () => {
+    const leader = await leaderOf(cluster, root?.statusOf);
+    await root?.enableRbac(leader);
+  });
   return {
     servers: cluster.servers,
-    leader: () => leaderOf(cluster),
+    leader: () => leaderOf(cluster, root?.statusOf),
     addressOf: (server) => `127.0.0.1:${cluster.server(server).ports[0]}`,
     async holds(server, key) {
       const range = { key: Buffer.from(key).toString('base64'), serializable: true, keys_only: true };
@@ -56,7 +61,7 @@ export async function startEtcd(program, nodes, { canDelayFsync = false, hasQuor
     },
     async term() {
       const leader = await leaderOf(cluster);
-      return Number((await ask(leader.ports[0], 'maintenance/status', {}))['raftTerm']);
+      return Number((await gatewayStatusOf(leader))['raftTerm']);
     },
     async keepLease(ttlMs) {
       const [port] = (await leaderOf(cluster)).ports;
@@ -75,8 +80,117 @@ export async function startEtcd(program, nodes, { canDelayFsync = false, hasQuor
     },
     compact: (server, retainedRevisions) => compact(cluster.server(server).ports[0], retainedRevisions),
     backups: backupsOf(etcdctl, cluster),
+    members: {
+      isVoter: async (server) => (await gatewayStatusOf(cluster.server(server)))['isLearner'] !== true,
+      replace: (server) => replaceMember(cluster, server),
+    },
+    tls: cluster.tlsOf(USER),
     stop: () => cluster.dispose(),
   };
+}
+
+/** @param {Place} place @param {readonly Place[]} all @param {'http' | 'https'} scheme */
+function flagsOf({ id, dataDir, ports }, all, scheme) {
+  const [client, peer] = ports.map((port) => `${scheme}://127.0.0.1:${port}`);
+  return {
+    name: id,
+    'data-dir': dataDir,
+    'listen-client-urls': client,
+    'advertise-client-urls': client,
+    'listen-peer-urls': peer,
+    'initial-advertise-peer-urls': peer,
+    'initial-cluster': all.map((each) => `${each.id}=${scheme}://127.0.0.1:${each.ports[1]}`).join(','),
+    'log-level': 'error',
+  };
+}
+
+/** @param {Place} place */
+function tlsFlagsOf({ tlsDir, ports }) {
+  const { ca, cert, key } = tlsFilesIn(tlsDir);
+  return {
+    'client-cert-auth': true,
+    'trusted-ca-file': ca,
+    'cert-file': cert,
+    'key-file': key,
+    'peer-client-cert-auth': true,
+    'peer-trusted-ca-file': ca,
+    'peer-cert-file': cert,
+    'peer-key-file': key,
+    // etcd recommends this for production. On a shared TLS port, gRPC passes through Go's HTTP server.
+    'listen-client-http-urls': `https://127.0.0.1:${ports[2]}`,
+  };
+}
+
+/**
+ * Administers a secured cluster with `etcdctl`, because the JSON gateway does not accept certificate logins.
+ * @param {string} etcdctl @param {string} tls the directory of `root`
+ */
+function rootClient(etcdctl, tls) {
+  const { ca, cert, key } = tlsFilesIn(tls);
+  const flags = [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, '--write-out=json'];
+  /** @param {Place} server @param {string} command */
+  const send = ({ ports }, command) =>
+    run(etcdctl, [...command.split(' '), `--endpoints=https://127.0.0.1:${ports[0]}`, ...flags], {
+      timeoutMs: READY_MS,
+    });
+  return {
+    /** @type {typeof gatewayStatusOf} */
+    statusOf: async (server) => JSON.parse(await send(server, 'endpoint status'))[0].Status,
+    /** @param {Place} server */
+    async enableRbac(server) {
+      await send(server, 'role add load');
+      await send(server, `role grant-permission load --prefix readwrite ${PERMITTED_PREFIX}`);
+      await send(server, `user add ${USER} --no-password`);
+      await send(server, `user grant-role ${USER} load`);
+      await send(server, 'user add root --no-password');
+      await send(server, 'auth enable');
+    },
+  };
+}
+
+/**
+ * Follows "Replace a failed machine" in etcd's guide to runtime reconfiguration: removes the member, adds a
+ * new one, and starts it. Retries, because etcd rejects changes for 5 s after a peer has reconnected.
+ * @param {import('./servers.mjs').Servers} cluster @param {{ id: string }} erased
+ */
+async function replaceMember(cluster, erased) {
+  const server = cluster.server(erased);
+  const peerURLs = [`http://127.0.0.1:${server.ports[1]}`];
+  const others = cluster.servers.filter((each) => each !== server);
+  await waitFor(
+    `a new member in place of ${server.id}`,
+    async () => {
+      const leader = await leaderOf(cluster);
+      const members = await membersOf(leader);
+      const old = members.find(({ name }) => name === server.id);
+      if (old !== undefined) await ask(leader.ports[0], 'cluster/member/remove', { ID: old['ID'] }, READY_MS);
+      if (!members.some(isUnstarted)) {
+        await ask(leader.ports[0], 'cluster/member/add', { peerURLs }, READY_MS);
+      }
+      // The new node exits if it asks a peer that has not applied the change yet.
+      const lists = await Promise.all(others.map(membersOf));
+      return lists.every((list) => list.some(isUnstarted)) || undefined;
+    },
+    COMMAND_TIMEOUT_MS,
+  );
+  server.launch('--initial-cluster-state=existing');
+}
+
+/** @param {Place} server */
+async function membersOf({ ports }) {
+  const { members } = await ask(ports[0], 'cluster/member/list', {});
+  if (!Array.isArray(members)) throw new Error('etcd did not list its members');
+  return members.filter(isRecord);
+}
+
+/** A member has no name until its first start. @param {Record<string, unknown>} member */
+function isUnstarted({ name }) {
+  return name === undefined;
+}
+
+/** @param {Place} server */
+function gatewayStatusOf({ ports }) {
+  return ask(ports[0], 'maintenance/status', {});
 }
 
 /** @param {number | undefined} port @param {number} retainedRevisions */
@@ -114,12 +228,12 @@ function backupsOf(etcdctl, cluster) {
 }
 
 /** @param {import('./servers.mjs').Servers} cluster */
-async function leaderOf(cluster) {
+async function leaderOf(cluster, statusOf = gatewayStatusOf) {
   return await waitFor(
     'a leader of etcd',
     async () => {
       for (const server of cluster.servers.filter((each) => each.alive)) {
-        const { leader, header } = await ask(server.ports[0], 'maintenance/status', {}).catch(() => NOTHING);
+        const { leader, header } = await statusOf(server).catch(() => NOTHING);
         if (leader !== undefined && leader === memberOf(header)) return server;
       }
       return undefined;
@@ -137,12 +251,13 @@ function memberOf(header) {
 }
 
 /**
+ * Calls etcd's JSON gateway.
  * @param {number | undefined} port
  * @param {string} what
  * @param {unknown} body
  * @returns {Promise<Record<string, unknown>>}
  */
-async function ask(port, what, body, timeoutMs = 1_000) {
+export async function ask(port, what, body, timeoutMs = 1_000) {
   const response = await fetch(`http://127.0.0.1:${port}/v3/${what}`, {
     method: 'POST',
     body: JSON.stringify(body),

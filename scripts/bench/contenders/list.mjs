@@ -4,6 +4,7 @@
  * @property {string} id
  * @property {number} pid
  * @property {string} dataDir
+ * @property {readonly number[]} [ports] on which it listens, beginning with those for clients and peers
  * @property {() => void} launch again, after it ended
  * @property {() => Promise<unknown>} kill9
  * @property {() => Promise<unknown>} stop with SIGTERM
@@ -22,6 +23,9 @@
  * @property {(server: Server, retainedRevisions: number) => Promise<void>} [compact] compacts and defragments
  *   a store that does neither by default
  * @property {Backups} [backups]
+ * @property {Members} [members]
+ * @property {string | undefined} [tls] the directory with the load generator's certificate, if the cluster is
+ *   secured. Of the functions, such a cluster supports only `leader`, `addressOf` and `stop`
  * @property {() => Promise<void>} stop
  *
  * @typedef {object} Backups made with the contender's own command line
@@ -29,12 +33,18 @@
  * @property {(server: Server, file: string) => Promise<unknown>} restore creates the data directory of a
  *   cluster's only node
  *
+ * @typedef {object} Members
+ * @property {(server: Server) => Promise<boolean>} isVoter asks that server; may reject while it is starting
+ * @property {(server: Server) => Promise<void>} replace starts an erased node by the documented procedure
+ *
+ * @typedef {{ canDelayFsync: boolean, hasQuorateTimeouts: boolean, isSecured: boolean }} StartOptions
+ *
  * @typedef {object} Contender
  * @property {string} about
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
- * @property {(nodes: number, options?: { canDelayFsync: boolean, hasQuorateTimeouts: boolean }) =>
- *   Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
+ * @property {(nodes: number, options?: StartOptions) => Promise<Instance>} start so many nodes; a contender
+ *   with a list of workloads always has its usual number
  * @property {string} [checkout] of Quorate, whose SDK and command line are used
  * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own,
@@ -51,12 +61,6 @@ import { startQuorate } from './quorate.mjs';
 /** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */
 export const CONTENDERS = {
   quorate: quorateIn(THIS_CHECKOUT, 'this tree, with its SDK'),
-  rules: {
-    about: 'the same with access rules',
-    requires: [],
-    workloads: ['W3', 'R2'],
-    start: () => startQuorate({ hasRules: true }),
-  },
   echo: {
     about: 'a bare `ws` echo, for comparison',
     requires: [],

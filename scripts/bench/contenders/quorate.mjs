@@ -2,13 +2,14 @@
  * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that
  * older commits have too, so that one of those can be the baseline.
  */
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { run } from '../../../test/support/engine/command.mjs';
 import { initWhile, readStatus } from '../../../test/support/harness/status.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
-import { enableRules } from '../drivers/quorate-user.mjs';
+import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.mjs';
 import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 /**
@@ -24,7 +25,7 @@ import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
  * @property {string} [main] another program than the command line of the checkout
  * @property {Readonly<Record<string, string>>} [env] more variables
  * @property {boolean} [canDelayFsync] see delay-fsync.mjs
- * @property {boolean} [hasRules] whether clients need the login of drivers/quorate-user.mjs
+ * @property {boolean} [isSecured] whether it requires mTLS and enforces RBAC
  */
 
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -35,35 +36,29 @@ export async function startQuorate({
   checkout = THIS_CHECKOUT,
   main = commandLineOf(checkout),
   env,
-  hasRules = false,
+  isSecured = false,
   canDelayFsync = false,
 } = {}) {
-  const layout = { servers: nodes, portsEach: 2, canDelayFsync };
-  const cluster = await launchServers(layout, ({ id, dataDir, ports }, all) => {
-    const flags = {
-      id,
-      data: dataDir,
-      cluster: 'bench',
-      peers: all.map((each) => `${each.id}=127.0.0.1:${each.ports[1]}`).join(','),
-      client: `127.0.0.1:${ports[0]}`,
-      'log-level': 'warn',
-    };
-    const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-    return { program: process.execPath, args: [main, 'start', ...args], env };
-  });
+  const layout = { servers: nodes, portsEach: 2, canDelayFsync, isSecured };
+  const cluster = await launchServers(layout, (place, all) => ({
+    program: process.execPath,
+    args: [main, 'start', ...flagsOf(place, all, isSecured)],
+    env,
+  }));
+  const tls = cluster.tlsOf('root');
   const { servers } = cluster;
   const addressOf = (/** @type {{ id: string }} */ server) => `127.0.0.1:${cluster.server(server).ports[0]}`;
   const ready = () =>
-    Promise.all(servers.map((server) => server.untilReady(() => isOk(addressOf(server), '/readyz'))));
+    Promise.all(servers.map((server) => server.untilReady(() => isOk(addressOf(server), '/readyz', tls))));
   const leader = () =>
     waitFor('a leader', async () => {
-      const leads = await Promise.all(servers.map((server) => isOk(addressOf(server), '/leader')));
+      const leads = await Promise.all(servers.map((server) => isOk(addressOf(server), '/leader', tls)));
       return servers[leads.indexOf(true)];
     });
   await cluster.whenReady(async () => {
-    await initWhile({ client: addressOf({ id: 'n1' }) }, ready());
+    await initWhile({ client: addressOf({ id: 'n1' }), tls }, ready());
     const address = addressOf(await leader());
-    if (hasRules) await enableRules(address);
+    if (tls !== undefined) await enableRbac(main, address, tls);
   });
   return {
     servers,
@@ -84,6 +79,12 @@ export async function startQuorate({
       };
     },
     backups: backupsOf(main, cluster),
+    members: {
+      isVoter: (server) => isOk(addressOf(server), '/readyz/non_learner'),
+      // An empty node takes over its ID without a command (docs/operate/maintain.md).
+      replace: async (server) => server.launch(),
+    },
+    tls: cluster.tlsOf(USER),
     stop: () => cluster.dispose(),
     /** Warnings in the nodes' logs. */
     warnings: () => servers.flatMap(({ log }) => log.filter((line) => line.startsWith('{"level":'))),
@@ -93,6 +94,32 @@ export async function startQuorate({
       return line?.replace('Debugger listening on ', '') ?? '';
     },
   };
+}
+
+/**
+ * @param {import('./servers.mjs').Place} place
+ * @param {readonly import('./servers.mjs').Place[]} all
+ * @param {boolean} isSecured
+ */
+function flagsOf({ id, dataDir, tlsDir, ports }, all, isSecured) {
+  const flags = {
+    id,
+    data: dataDir,
+    cluster: 'bench',
+    peers: all.map((each) => `${each.id}=127.0.0.1:${each.ports[1]}`).join(','),
+    client: `127.0.0.1:${ports[0]}`,
+    'log-level': 'warn',
+  };
+  const security = isSecured ? ['--tls', tlsDir, '--require-client-certificate'] : [];
+  return [...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]), ...security];
+}
+
+/** @param {string} main @param {string} address @param {string} tls the directory of `root` */
+async function enableRbac(main, address, tls) {
+  const file = path.join(tls, 'access-rules');
+  await writeFile(file, `role load readwrite ${PERMITTED_PREFIX}*\nuser ${USER} role load\n`);
+  const args = ['access', 'apply', file, `--endpoints=${address}`, `--tls=${tls}`];
+  await run(process.execPath, [main, ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
 }
 
 /**
@@ -120,12 +147,17 @@ function backupsOf(main, cluster) {
   };
 }
 
-/** Returns false also if the node does not respond. @param {string} address @param {string} route */
-async function isOk(address, route) {
+/**
+ * Returns false also if the node does not respond.
+ * @param {string} address @param {string} route @param {string} [tls] the directory with a certificate
+ */
+async function isOk(address, route, tls) {
+  const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {
-    const response = await fetch(`http://${address}${route}`, {
-      signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
-    });
+    if (tls !== undefined) {
+      return (await httpsStatus(`https://${address}${route}`, { ...readTlsFiles(tls), signal })) === 200;
+    }
+    const response = await fetch(`http://${address}${route}`, { signal });
     await response.arrayBuffer();
     return response.ok;
   } catch {

@@ -5,12 +5,14 @@ import path from 'node:path';
 import { freePorts } from '../../../test/support/harness/free-ports.mjs';
 import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
+import { issueCertificates } from './certificates.mjs';
 import { withFsyncDelay } from './delay-fsync.mjs';
 
 /**
  * @typedef {object} Place where one server lives
  * @property {string} id
  * @property {string} dataDir
+ * @property {string} tlsDir its certificates, if the cluster is secured
  * @property {readonly number[]} ports free ports, as many as requested
  *
  * @typedef {import('../../../test/support/harness/supervised-process.mjs').Command} Command
@@ -22,17 +24,23 @@ export const COMMAND_TIMEOUT_MS = 180_000;
 
 /**
  * Starts the processes without waiting until they are ready.
- * @param {{ servers: number, portsEach: number, canDelayFsync?: boolean }} options
+ * @param {{ servers: number, portsEach: number, canDelayFsync?: boolean, isSecured?: boolean }} options
  * @param {(place: Place, all: readonly Place[]) => Command | Promise<Command>} commandOf
  */
-export async function launchServers({ servers: count, portsEach, canDelayFsync = false }, commandOf) {
+export async function launchServers(
+  { servers: count, portsEach, canDelayFsync = false, isSecured = false },
+  commandOf,
+) {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
+  const certs = path.join(group.dir, 'certs');
   const places = Array.from({ length: count }, (_, index) => ({
     id: `n${index + 1}`,
     dataDir: path.join(group.dir, `n${index + 1}`),
+    tlsDir: path.join(certs, `n${index + 1}`),
     ports: ports.slice(index * portsEach, (index + 1) * portsEach),
   }));
+  if (isSecured) await issueCertificates(certs, places);
   const servers = await Promise.all(
     places.map(async (place) => {
       await mkdir(place.dataDir);
@@ -47,6 +55,8 @@ export async function launchServers({ servers: count, portsEach, canDelayFsync =
   for (const server of servers) server.launch();
   return {
     servers,
+    /** Returns the directory with a user's certificate, if the cluster is secured. @param {string} user */
+    tlsOf: (user) => (isSecured ? path.join(certs, user) : undefined),
     /** @param {{ id: string }} named */
     server({ id }) {
       const found = servers.find((server) => server.id === id);

@@ -17,6 +17,7 @@ import (
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
+	"go.etcd.io/etcd/pkg/transport"
 	"go.uber.org/zap"
 )
 
@@ -27,24 +28,32 @@ const zipfExponent = 0.99
 const noiseBytes = 32 << 20
 
 type order struct {
-	Targets     []string
-	Operation   string
-	PutShare    float64
-	Keys        string
-	FirstKey    int64
-	KeySpace    int64
-	ValueBytes  int
-	Outstanding int
-	Clients     int
-	PerSecond   float64
-	TimeoutMs   float64
-	TxnPuts     int64
-	EarlyMs     float64
-	WarmupMs    float64
-	MeasureMs   float64
-	Count       int64
-	TellAcks    bool
-	Watchers    int
+	Targets      []string
+	Operation    string
+	PutShare     float64
+	Keys         string
+	FirstKey     int64
+	KeySpace     int64
+	ValueBytes   int
+	Outstanding  int
+	Clients      int
+	PerSecond    float64
+	TimeoutMs    float64
+	TxnPuts      int64
+	EarlyMs      float64
+	WarmupMs     float64
+	MeasureMs    float64
+	Count        int64
+	TellAcks     bool
+	Watchers     int
+	TLS          string
+	RecordsCalls bool
+}
+
+type call struct {
+	EndedAt   float64 `json:"endedAt"`
+	LatencyMs float64 `json:"latencyMs"`
+	IsOk      bool    `json:"isOk"`
 }
 
 type result struct {
@@ -60,6 +69,9 @@ type result struct {
 	Events     int     `json:"events"`
 	DelayP50Ms float64 `json:"delayP50Ms"`
 	DelayP99Ms float64 `json:"delayP99Ms"`
+
+	LastError string `json:"lastError"`
+	Calls     []call `json:"calls,omitempty"`
 }
 
 type load struct {
@@ -80,6 +92,10 @@ type load struct {
 	out                                  sync.Mutex
 	hearing                              sync.Mutex
 	delays                               []float64
+
+	recording sync.Mutex
+	calls     []call
+	lastError string
 }
 
 func main() {
@@ -89,6 +105,12 @@ func main() {
 	quiet := zap.NewProductionConfig()
 	quiet.Level = zap.NewAtomicLevelAt(zap.FatalLevel)
 	config := clientv3.Config{Endpoints: l.Targets, DialTimeout: 5 * time.Second, LogConfig: &quiet}
+	if l.TLS != "" {
+		files := transport.TLSInfo{TrustedCAFile: l.TLS + "/ca.crt", CertFile: l.TLS + "/tls.crt", KeyFile: l.TLS + "/tls.key"}
+		var err error
+		config.TLS, err = files.ClientConfig()
+		check(err)
+	}
 	for i := 0; i < l.Clients; i++ {
 		client, err := clientv3.New(config)
 		check(err)
@@ -163,7 +185,7 @@ func (l *load) closedLoop() []float64 {
 			defer lanes.Done()
 			random := rand.New(rand.NewSource(time.Now().UnixNano() + int64(lane)))
 			for !l.isOver() {
-				if latency, ok := l.request(l.clients[lane%l.Clients], random); ok {
+				if latency, ok := l.request(l.clients[lane%l.Clients], random, time.Time{}); ok {
 					seen[lane] = append(seen[lane], latency)
 				}
 			}
@@ -185,7 +207,9 @@ func (l *load) openLoop() []float64 {
 	started := time.Now()
 	for due := 0.0; !l.isOver(); time.Sleep(time.Millisecond) {
 		for ; due < time.Since(started).Seconds()*l.PerSecond && !l.isOver(); due++ {
+			dueAt := started.Add(ms(1000 * due / l.PerSecond))
 			if l.unread.Load() >= maxUnanswered {
+				l.record(dueAt, false)
 				if l.measuring.Load() {
 					l.offered.Add(1)
 				}
@@ -194,7 +218,7 @@ func (l *load) openLoop() []float64 {
 			l.unread.Add(1)
 			go func(client *clientv3.Client) {
 				defer l.unread.Add(-1)
-				if latency, ok := l.request(client, nil); ok {
+				if latency, ok := l.request(client, nil, dueAt); ok {
 					lock.Lock()
 					all = append(all, latency)
 					lock.Unlock()
@@ -208,8 +232,18 @@ func (l *load) openLoop() []float64 {
 	return all
 }
 
-// The latency in milliseconds, and whether it counts.
-func (l *load) request(client *clientv3.Client, random *rand.Rand) (float64, bool) {
+func (l *load) record(dueAt time.Time, isOk bool) {
+	if !l.RecordsCalls {
+		return
+	}
+	now := time.Now()
+	l.recording.Lock()
+	defer l.recording.Unlock()
+	l.calls = append(l.calls, call{epochMs(now), now.Sub(dueAt).Seconds() * 1000, isOk})
+}
+
+// The latency in milliseconds, and whether it counts. Only an open loop sets dueAt.
+func (l *load) request(client *clientv3.Client, random *rand.Rand, dueAt time.Time) (float64, bool) {
 	number := l.begun.Add(1) - 1
 	if l.measuring.Load() {
 		l.offered.Add(1)
@@ -218,7 +252,12 @@ func (l *load) request(client *clientv3.Client, random *rand.Rand) (float64, boo
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), ms(l.TimeoutMs))
 	defer cancel()
-	if err := l.operate(ctx, client, number, keyOf(key)); err != nil {
+	err := l.operate(ctx, client, number, keyOf(key))
+	l.record(dueAt, err == nil)
+	if err != nil {
+		l.recording.Lock()
+		l.lastError = err.Error()
+		l.recording.Unlock()
 		if l.measuring.Load() {
 			l.failed.Add(1)
 		}
@@ -329,6 +368,9 @@ func (l *load) chooseKey(number int64, random *rand.Rand) int64 {
 	case "zipf":
 		return int64(sort.SearchFloat64s(l.zipf, draw()*l.zipf[keyCount-1]))
 	default:
+		if l.KeySpace > 0 {
+			return int64(draw() * float64(l.KeySpace))
+		}
 		return int64(draw() * keyCount)
 	}
 }
@@ -359,6 +401,8 @@ func (l *load) result(latencies []float64) result {
 		P50Ms:      at(latencies, 0.5),
 		P99Ms:      at(latencies, 0.99),
 		MaxMs:      at(latencies, 1),
+		LastError:  l.lastError,
+		Calls:      l.calls,
 	}
 }
 

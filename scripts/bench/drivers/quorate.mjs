@@ -2,18 +2,17 @@ import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 
 /**
  * Uses the public SDK, like any other program.
- * @param {readonly string[]} targets @param {{ readonly user?: string, readonly password?: string }} [login]
- * @returns {Promise<import('../load.mjs').Driver>}
+ * @type {import('../load.mjs').OpenDriver}
  */
-export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
-  const { connect } = await sdkOf(checkout);
-  const db = await connect(`quorate://${targets.join(',')}`, login);
+export async function open(targets, checkout, tls) {
+  const { connect } = await sdkOf(checkout ?? THIS_CHECKOUT);
+  const db = await connect(`quorate://${targets.join(',')}`, { tls });
   /** @type {Promise<void>[]} */
   const watching = [];
   return {
     put: (key, value, timeoutMs, ttlMs) =>
       db.put(key, value, ttlMs === undefined ? { timeoutMs } : { timeoutMs, ttlMs }),
-    get: (key) => db.get(key),
+    get: (key, options) => db.get(key, options),
     localGet: (key) => db.get(key, { level: 'local' }),
     lock: async () => (await db.lock('bench')).release(),
     async watch(prefix, hear) {

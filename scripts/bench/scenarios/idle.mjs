@@ -1,20 +1,60 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.mjs';
+import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.mjs';
 
-const IDLE_MS = 3_000;
+const AFTER_START_MS = 3_000;
+const IDLE_MS = 10_000;
+const SAMPLE_MS = 5_000;
+/** Background work such as scrubbing runs at an even rate, so stable samples alone do not show its end. */
+const MIN_SAMPLES = 6;
+const MAX_SAMPLES = 18;
+/** A cluster has settled when this many consecutive samples differ by at most the following ratios. */
+const STABLE_SAMPLES = 3;
+const MAX_CPU_RATIO = 1.3;
+const MAX_RSS_RATIO = 1.05;
 const LEASE_TTL_MS = 20_000;
 /** Time for the writes that follow the grant, such as etcd's delayed commit of its database. */
 const SETTLE_MS = 3_000;
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function idle({ instance }) {
+/**
+ * Waits until the work that a load leaves behind has ended, and then measures a new window.
+ * @type {import('../workloads.mjs').Workload['run']}
+ */
+export async function idle({ instance, scale }) {
   const pids = instance.servers.map((server) => server.pid);
+  const begunAt = performance.now();
+  const samples = [];
+  while (samples.length < MAX_SAMPLES && !hasSettled(samples)) {
+    samples.push(await usageOf(pids, SAMPLE_MS * scale));
+  }
+  const trace = samples.map(({ idleCpuMs, rssMib }) => `${Math.round(idleCpuMs)}/${Math.round(rssMib)}`);
+  process.stderr.write(`  CPU ms per s/MiB while settling: ${trace.join(' ')}\n`);
+  const settleSeconds = (performance.now() - begunAt) / 1_000;
+  const usage = await usageOf(pids, IDLE_MS * scale);
+  return { ...usage, anonymousMib: Math.max(...pids.map(anonymousRssMib)), settleSeconds };
+}
+
+/** @param {readonly { idleCpuMs: number, rssMib: number }[]} samples */
+function hasSettled(samples) {
+  /** @param {'idleCpuMs' | 'rssMib'} name */
+  const ratioOf = (name) => {
+    const values = samples.slice(-STABLE_SAMPLES).map((sample) => sample[name]);
+    return Math.max(...values) / Math.min(...values);
+  };
+  return (
+    samples.length >= MIN_SAMPLES &&
+    ratioOf('idleCpuMs') <= MAX_CPU_RATIO &&
+    ratioOf('rssMib') <= MAX_RSS_RATIO
+  );
+}
+
+/** @param {readonly number[]} pids @param {number} windowMs */
+async function usageOf(pids, windowMs) {
   resetPeakRss(pids);
   const beforeMs = exactCpuMs(pids);
   const begunAt = performance.now();
-  await sleep(IDLE_MS);
+  await sleep(windowMs);
   return {
     idleCpuMs: (1_000 * (exactCpuMs(pids) - beforeMs)) / (performance.now() - begunAt),
     rssMib: Math.max(...peakRssMib(pids)),
@@ -22,12 +62,13 @@ export async function idle({ instance }) {
 }
 
 /**
- * The same for a cluster that has just started, with the cost of that start.
+ * Measures a cluster that has just started, with the cost of that start.
  * @type {import('../workloads.mjs').Workload['run']}
  */
-export async function idleAfterStart(trial) {
-  const startCpuMs = exactCpuMs(trial.instance.servers.map((server) => server.pid));
-  return { startCpuMs, ...(await idle(trial)) };
+export async function idleAfterStart({ instance }) {
+  const pids = instance.servers.map((server) => server.pid);
+  const startCpuMs = exactCpuMs(pids);
+  return { startCpuMs, ...(await usageOf(pids, AFTER_START_MS)) };
 }
 
 /**

@@ -20,7 +20,7 @@ export function requests({ through, ...order }) {
     const { result, cpu } = await generator.measure(
       contender,
       targets.map((server) => instance.addressOf(server)),
-      { warmupMs, measureMs, ...order },
+      { warmupMs, measureMs, tls: instance.tls, ...order },
       pids,
     );
     if (result.done === 0 || cpu === null) throw new Error(`no request succeeded, ${result.failed} failed`);

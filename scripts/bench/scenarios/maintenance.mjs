@@ -1,0 +1,147 @@
+/**
+ * Runs routine maintenance while one client of all nodes makes calls at a fixed rate. Each phase is a
+ * procedure followed by a pause. A call belongs to the phase in which it ends, so no call is left out.
+ */
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
+import { percentile } from '../../../test/support/trials/figures.mjs';
+import { ask } from '../contenders/etcd.mjs';
+import { COMMAND_TIMEOUT_MS } from '../contenders/servers.mjs';
+import { MAINTENANCE_PHASES } from '../figure-names.mjs';
+import { epochMs, generate } from '../generator.mjs';
+import { cpuBetween, readCpu } from '../processes.mjs';
+import { fill } from './fill.mjs';
+
+/**
+ * @typedef {import('../contenders/list.mjs').Server} Server
+ * @typedef {import('../contenders/list.mjs').Instance} Instance
+ * @typedef {Instance & Required<Pick<Instance, 'backups' | 'members'>>} Cluster
+ * @typedef {{ leader: Server, follower: Server }} Roles
+ * @typedef {(typeof MAINTENANCE_PHASES)[number]['phase']} Phase
+ * @typedef {{ phase: Phase, begunAt: number, doneAt: number, endedAt: number }} Timing in milliseconds of the
+ *   epoch. The procedure ends at `doneAt`, and the pause at `endedAt`
+ */
+
+const KEYS = 500_000;
+/** The timeout is the default of `etcdctl`. */
+const LOAD = /** @type {const} */ ({ perSecond: 1_000, operation: 'get', putShare: 0.2, timeoutMs: 5_000 });
+/** etcd rejects a membership change until its members have been connected for this long. */
+const ETCD_HEALTH_INTERVAL_MS = 5_000;
+/** Lets delayed calls end in their own phase, and keeps etcd's wait out of the next phase. */
+const PAUSE_MS = Math.max(LOAD.timeoutMs, ETCD_HEALTH_INTERVAL_MS) + 1_000;
+
+/** @type {Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unknown>>} */
+const PROCEDURES = {
+  steady: () => Promise.resolve(),
+  backup: (cluster, { follower }) => cluster.backups.save(follower, `${follower.dataDir}.backup`),
+  async followerRestart(cluster, { follower }) {
+    await follower.stop();
+    follower.launch();
+    await untilRejoined(cluster, follower);
+  },
+  async leaderKill(cluster, { leader }) {
+    await leader.kill9();
+    await cluster.leader();
+    leader.launch();
+    await untilRejoined(cluster, leader);
+  },
+  async replacement(cluster, { follower }) {
+    await follower.kill9();
+    await rm(follower.dataDir, { recursive: true });
+    await cluster.members.replace(follower);
+    await untilRejoined(cluster, follower);
+  },
+};
+
+/** @type {import('../workloads.mjs').Workload['run']} */
+export async function maintenance(trial) {
+  const { contender, name, instance, warmupMs, scale } = trial;
+  const { servers, backups, members } = instance;
+  if (backups === undefined || members === undefined) throw new Error('this contender has no maintenance');
+  const cluster = { ...instance, backups, members };
+  const keySpace = Math.ceil(KEYS * scale);
+  await fill(trial, keySpace);
+  for (const server of servers) await untilRejoined(cluster, server);
+
+  const targets = servers.map((server) => instance.addressOf(server));
+  const generator = await generate(contender, name, targets, { ...LOAD, keySpace, recordsCalls: true });
+  try {
+    // Background CPU is measured in the warm-up, because the procedures start and stop processes.
+    const pids = servers.map((server) => server.pid);
+    const before = readCpu(pids, generator.pid);
+    await sleep(warmupMs);
+    const { othersPercent } = cpuBetween(before, readCpu(pids, generator.pid));
+    const timings = await runPhases(cluster);
+    const { result } = await generator.end();
+    if (result.lastError !== '') process.stderr.write(`  last failed call: ${result.lastError}\n`);
+    return { ...figuresOf(timings, result.calls ?? []), othersPercent };
+  } finally {
+    await generator.end();
+  }
+}
+
+/** @param {Cluster} cluster */
+async function runPhases(cluster) {
+  /** @type {Timing[]} */
+  const timings = [];
+  let begunAt = epochMs();
+  let nodes = await rolesIn(cluster);
+  for (const { phase, about } of MAINTENANCE_PHASES) {
+    process.stderr.write(`  ${Math.round(process.uptime())} s: ${about}\n`);
+    await PROCEDURES[phase](cluster, nodes);
+    const doneAt = epochMs();
+    await sleep(PAUSE_MS);
+    nodes = await rolesIn(cluster);
+    const endedAt = epochMs();
+    timings.push({ phase, begunAt, doneAt, endedAt });
+    begunAt = endedAt;
+  }
+  return timings;
+}
+
+/** @param {Cluster} cluster */
+async function rolesIn(cluster) {
+  const leader = await cluster.leader();
+  const follower = cluster.servers.find((server) => server.id !== leader.id);
+  if (follower === undefined) throw new Error('there is no follower');
+  return { leader, follower };
+}
+
+/**
+ * Waits until the node reports that it is a voter, and has then applied a new write.
+ * @param {Cluster} cluster @param {Server} server
+ */
+async function untilRejoined(cluster, server) {
+  await until(`${server.id} as a voter`, () => cluster.members.isVoter(server));
+  const key = `marker-${randomUUID()}`;
+  await until(`a put of ${key}`, async () => {
+    // Both systems serve etcd's JSON gateway.
+    await ask((await cluster.leader()).ports?.[0], 'kv/put', { key: btoa(key) }, LOAD.timeoutMs);
+    return true;
+  });
+  await until(`${server.id} with ${key}`, () => cluster.holds(server, key));
+}
+
+/** @param {string} what @param {() => Promise<boolean>} isMet */
+async function until(what, isMet) {
+  await waitFor(what, async () => (await isMet()) || undefined, COMMAND_TIMEOUT_MS);
+}
+
+/** @param {readonly Timing[]} timings @param {readonly import('../load.mjs').Call[]} calls */
+function figuresOf(timings, calls) {
+  /** @type {import('../workloads.mjs').Figures} */
+  const figures = {};
+  for (const { phase, begunAt, doneAt, endedAt } of timings) {
+    const ended = calls.filter((call) => call.endedAt >= begunAt && call.endedAt < endedAt);
+    if (ended.length === 0) throw new Error(`no call ended in the phase ${phase}`);
+    const latenciesMs = ended.map(({ latencyMs }) => latencyMs);
+    if (phase !== 'steady') figures[`${phase}Seconds`] = (doneAt - begunAt) / 1_000;
+    figures[`${phase}P99Ms`] = percentile(latenciesMs, 0.99);
+    figures[`${phase}MaxMs`] = percentile(latenciesMs, 1);
+    figures[`${phase}Failed`] = ended.filter((call) => !call.isOk || call.latencyMs > LOAD.timeoutMs).length;
+  }
+  return figures;
+}
