@@ -39,9 +39,9 @@ export type ApiResponse = ServerMessage | DecodedWatchEvents;
 export interface ApiConnection {
   /** True once the node has decided to close the connection. It then ignores further requests. */
   readonly isClosing: boolean;
-  /** Passes requests to the node's event loop. Must not be called from within `Adapter.deliver`. */
+  /** Passes requests to the node's event loop. Must not be called from within `ProtocolAdapter.deliver`. */
   send(requests: readonly ReceivedMessage[]): void;
-  /** Reports that `Adapter.unsentBytes` has changed outside of `Adapter.deliver`. */
+  /** Reports that `ProtocolAdapter.unsentBytes` has changed outside of `ProtocolAdapter.deliver`. */
   onUnsentBytesChanged(): void;
   /**
    * Sets the memory that the adapter holds for requests of this client, such as those that have partly

@@ -1,5 +1,5 @@
 /**
- * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be
+ * Defines `start` and `config print`. Their flags are generated from the table of settings, so none can be
  * missing.
  */
 import { type Command, Option } from 'commander';

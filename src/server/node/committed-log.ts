@@ -12,7 +12,7 @@ export interface CommittedLog {
   readonly store: Pick<LogStore, 'read'>;
 }
 
-/** See `HttpNode.readLog`. A failed read fails only the request; the scrubber deals with a corrupt log. */
+/** See `NodeAdmin.readLog`. A failed read fails only the request; the scrubber deals with a corrupt log. */
 export async function readCommittedEntries(
   { clusterId, raft, store }: CommittedLog,
   index: LogIndex,

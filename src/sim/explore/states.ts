@@ -113,7 +113,7 @@ export interface GlobalState {
   readonly nodes: readonly NodeState[];
   /**
    * The ids of the messages in transit, in ascending order. Identical messages are listed once. The
-   * exploration covers duplicate deliveries separately, up to `Bounds.repeats` times.
+   * exploration covers duplicate deliveries separately, up to `ExplorationBounds.repeats` times.
    */
   readonly inFlight: readonly number[];
   /**

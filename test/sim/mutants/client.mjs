@@ -3,7 +3,7 @@ export const CLIENT = [
   {
     name: 'client-responses-matched-by-kind',
     effect:
-      "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Principals get each other's values.",
+      "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Callers get each other's values.",
     file: 'src/client/engine/request-tracker.ts',
     find: 'const inFlight = this.#open.inFlight(link, message.id);',
     replace: `const waiting = this.#open.allInFlight(link);
@@ -22,7 +22,7 @@ export const CLIENT = [
   {
     name: 'client-deadline-has-five-seconds',
     effect:
-      'A call with a short deadline takes up to five seconds. The principal gets its timeout error too late.',
+      'A call with a short deadline takes up to five seconds. The caller gets its timeout error too late.',
     file: 'src/client/engine/state/request.ts',
     find: 'deadline: now + timeoutMs,',
     replace: 'deadline: now + Math.max(timeoutMs, 5_000),',
@@ -74,7 +74,7 @@ export const CLIENT = [
   {
     name: 'client-rejection-settles-all',
     effect:
-      'A write that is rejected because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
+      'A write that is rejected because of overload is reported as not applied, although an earlier attempt may have been applied. The caller repeats it, and it takes effect twice.',
     file: 'src/client/engine/request-tracker.ts',
     find: 'else this.#markOutcomeUnknown(request);',
     replace: `else this.#markOutcomeUnknown(request);
@@ -146,7 +146,7 @@ export const CLIENT = [
   {
     name: 'client-timeout-says-not-applied',
     effect:
-      'A write without a response is reported as not applied when its deadline passes. The principal repeats it, and it takes effect twice.',
+      'A write without a response is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',
     file: 'src/client/engine/state/request-errors.ts',
     find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",

@@ -122,7 +122,7 @@ export interface PendingRequest {
   rank: number;
   /**
    * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue.
-   * Only the `RequestQueue` class changes these three fields.
+   * Only the `PendingRequestQueue` class changes these three fields.
    */
   lane: RequestList | null;
   before: PendingRequest | null;

@@ -148,7 +148,7 @@ export interface NodeLoopOptions {
    * The size limit of a log entry that batches several requests. A larger request gets an entry of its own.
    */
   readonly maxEntryBytes: number;
-  /** The lower bound for the adaptive limits of pending reads and open writes. See `Admission`. */
+  /** The lower bound for the adaptive limits of pending reads and open writes. See `AdmissionControl`. */
   readonly minOpenLimit: number;
   /** The initial value of the adaptive limits of pending reads and open writes. */
   readonly initialOpenLimit: number;

@@ -32,7 +32,7 @@ export class CommittedEntriesPreserved implements Invariant {
   readonly #markOf: (name: string) => string;
   #allowFork = false;
 
-  /** `markOf` returns the `Point.mark` of the node's present state. */
+  /** `markOf` returns the `HistoryPoint.mark` of the node's present state. */
   constructor(markOf: (name: string) => string) {
     this.#markOf = markOf;
   }
