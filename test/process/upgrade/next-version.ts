@@ -1,4 +1,12 @@
+import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../../src/wire/versions.ts';
 import type { Edit } from '../../support/mutation/edits.mjs';
+
+const { min: MIN_LEVEL, max: LEVEL } = FEATURE_LEVELS;
+const NEXT_LEVEL = LEVEL + 1;
+
+/** The feature levels of this source and of the invented version, as a node's status reports them. */
+export const RELEASE = releaseForFeatureLevel(LEVEL);
+export const NEXT_RELEASE = releaseForFeatureLevel(NEXT_LEVEL);
 
 /**
  * An invented next version with another feature level. From that level on it writes entries in a new format
@@ -45,17 +53,17 @@ import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';`,
     file: 'src/server/cluster/peers.ts',
     find: "this.#effects.post({ type: 'peerUp', peer, client: hello.client });",
     replace: `this.#effects.post({ type: 'peerUp', peer, client: hello.client });
-    if (this.members.level >= 4) this.send(peer, { type: 'invented' });`,
+    if (this.members.level >= ${NEXT_LEVEL}) this.send(peer, { type: 'invented' });`,
   },
   {
     file: 'src/wire/log/envelope.ts',
     find: 'const TIME_OFFSET = 2;',
-    replace: 'const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: 3 };',
+    replace: `const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: ${LEVEL} };`,
   },
   {
     file: 'src/wire/log/envelope.ts',
     find: 'view.setUint8(0, ENVELOPE_FORMAT);',
-    replace: 'view.setUint8(0, cluster.level < 4 ? ENVELOPE_FORMAT : INVENTED_FORMAT);',
+    replace: `view.setUint8(0, cluster.level < ${NEXT_LEVEL} ? ENVELOPE_FORMAT : INVENTED_FORMAT);`,
   },
   {
     file: 'src/wire/log/envelope.ts',
@@ -75,7 +83,7 @@ import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';`,
   },
   {
     file: 'src/wire/versions.ts',
-    find: 'export const FEATURE_LEVELS: VersionRange = { min: 3, max: 3 };',
-    replace: 'export const FEATURE_LEVELS: VersionRange = { min: 3, max: 4 };',
+    find: `export const FEATURE_LEVELS: VersionRange = { min: ${MIN_LEVEL}, max: ${LEVEL} };`,
+    replace: `export const FEATURE_LEVELS: VersionRange = { min: ${MIN_LEVEL}, max: ${NEXT_LEVEL} };`,
   },
 ];

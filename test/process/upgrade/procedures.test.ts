@@ -11,7 +11,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { Build } from '../../support/mutation/build.mjs';
 import { quorate } from '../cli/cli-process.ts';
 import { LongRunningCalls } from './long-running-calls.ts';
-import { NEXT_VERSION } from './next-version.ts';
+import { NEXT_RELEASE, NEXT_VERSION } from './next-version.ts';
 
 const OPTIONS = { timeout: 300_000 };
 
@@ -50,7 +50,7 @@ test('long-running calls outlast a transfer, a switchover, restarts and an upgra
   await restartEach(cluster, (node) => node.use(next.main));
   await waitFor(
     'the next level',
-    async () => (await cluster.node('n1').status()).level === '0.4' || undefined,
+    async () => (await cluster.node('n1').status()).level === NEXT_RELEASE || undefined,
   );
   await calls.expectToRunAfter('an upgrade');
 

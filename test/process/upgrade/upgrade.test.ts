@@ -8,7 +8,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { Build } from '../../support/mutation/build.mjs';
 import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
 import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.mjs';
-import { NEXT_VERSION } from './next-version.ts';
+import { NEXT_RELEASE, NEXT_VERSION, RELEASE } from './next-version.ts';
 
 const TIMEOUT_MS = 300_000;
 
@@ -34,11 +34,11 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   for (const node of [n1, n2]) await replace(cluster, node, next.main);
   await killLeader(cluster);
   for (const node of [n1, n2]) await replace(cluster, node);
-  expect(await levels(cluster)).toEqual(['0.3', '0.3', '0.3']);
+  expect(await levels(cluster)).toEqual([RELEASE, RELEASE, RELEASE]);
 
   for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
   await waitFor('the next feature level', async () =>
-    (await levels(cluster)).every((level) => level === '0.4') ? true : undefined,
+    (await levels(cluster)).every((level) => level === NEXT_RELEASE) ? true : undefined,
   );
   await killLeader(cluster);
   const written = writer.acknowledged.size;
@@ -52,7 +52,7 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   n1.launch();
   expect((await n1.exit).code).not.toBe(0);
   expect(n1.tail()).toContain('FORMAT_UNSUPPORTED');
-  expect(n1.tail()).toContain('Start Quorate 0.4 or later');
+  expect(n1.tail()).toContain(`Start Quorate ${NEXT_RELEASE} or later`);
   n1.use(next.main);
   await n1.start();
 });

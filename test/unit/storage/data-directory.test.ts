@@ -7,6 +7,7 @@ import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
+import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../../src/wire/versions.ts';
 import { openDirectory, openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
 import { append, commands, writeToLog } from './log-calls.ts';
 
@@ -158,7 +159,8 @@ describe('a data directory is rejected without any change', () => {
 
   it('if its cluster uses a newer feature level, and the error names the version that is needed', async () => {
     const dir = await madeDirectory();
-    const raised = { voters: [asMemberId('n1#1')], outgoing: [], learners: [], roster: [], level: 4 };
+    const level = FEATURE_LEVELS.max + 1;
+    const raised = { voters: [asMemberId('n1#1')], outgoing: [], learners: [], roster: [], level };
     const directory = await openDirectory(dir);
     await directory.saveMembership({ index: 7, membership: raised });
     await directory.close();
@@ -166,7 +168,7 @@ describe('a data directory is rejected without any change', () => {
     const error: unknown = await openDirectory(dir).catch((rejected: unknown) => rejected);
     expect(error).toMatchObject({
       code: 'FORMAT_UNSUPPORTED',
-      details: { hint: 'Start Quorate 0.4 or later; nothing was changed.' },
+      details: { hint: `Start Quorate ${releaseForFeatureLevel(level)} or later; nothing was changed.` },
     });
     expect(await fingerprint(dir)).toEqual(before);
   });

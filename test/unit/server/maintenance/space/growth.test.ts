@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
 import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import { SPECS } from '../../../../../src/ops/index.ts';
 import { mayGrowStore } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
 
@@ -24,9 +25,11 @@ const remove: TxnStep = {
   returnPrevious: false,
 };
 
-test('only puts, increments that create a key, transactions with one of them, imports and pushes add data', () => {
+test('the operations that add data are exactly those with the priority sheddable', () => {
   const growing = Object.values(OPERATIONS).filter((operation) => mayGrowStore(operation, () => false));
-  expect(growing.map(({ type }) => type)).toEqual(['put', 'increment', 'txn', 'importBatch', 'queuePush']);
+  const sheddable = Object.values(OPERATIONS).filter(({ type }) => SPECS[type].priority === 'sheddable');
+  expect(growing).toContain(put);
+  expect(growing).toEqual(sheddable);
 });
 
 test('an increment of an existing key adds no data', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import { isImport, SPECS } from '../../../../../src/ops/index.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import {
   TRANSFER_RETRY_INTERVAL_MS,
@@ -115,24 +116,13 @@ describe('while no majority has disk space, a leader', () => {
     fixture.settle(600);
     looks(fixture, true, 610);
     expect(fixture.loop.space.rejection).not.toBeNull();
-    const {
-      put: _put,
-      txn: _txn,
-      queuePush: _push,
-      leaseExpire: _own,
-      sessionExpire: _too,
-      keyExpire: _keys,
-      ...rest
-    } = OPERATIONS;
-    const {
-      importBegin: _begin,
-      importBatch: _batch,
-      importFinish: _finish,
-      importAbort: _abort,
-      ...others
-    } = rest;
+    // Sheddable operations add data, only a leader proposes an expiry, and an import needs an empty store.
+    const others = Object.values(OPERATIONS).filter(
+      (operation) =>
+        !['sheddable', 'expiry'].includes(SPECS[operation.type].priority) && !isImport(operation),
+    );
     const counter: Operation = { type: 'increment', key: Uint8Array.of(1), by: 1n };
-    const operations = Object.values({ ...others, increment: counter });
+    const operations = [...others, counter];
     operations.forEach((operation, place) => fixture.receiveFromClient(write(2 + place, operation), 620));
     fixture.receiveFromClient(get(50), 620);
     fixture.settle(620);
