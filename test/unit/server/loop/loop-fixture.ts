@@ -29,7 +29,7 @@ import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { applyRules } from '../../../support/access-rules.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../../support/scheduler.ts';
@@ -92,7 +92,7 @@ export class LoopFixture {
   readonly loop: NodeLoop;
   readonly meters = new NodeMetrics();
   stopped = false;
-  featureLevel = INITIAL_FEATURE_LEVEL;
+  featureLevel = FEATURE_LEVELS.max;
 
   constructor(
     voters: readonly string[],
