@@ -37,7 +37,8 @@ export async function readMarkerFile(dir: string): Promise<MarkerFileContent | n
     if (cause.code === 'ENOENT') return [];
     throw unusableDirectoryError(dir, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
   });
-  if (names.length === 0) return null;
+  // The macOS Finder leaves this file in directories that it has displayed.
+  if (names.every((name) => name === '.DS_Store')) return null;
   if (!names.includes(MARKER_FILE)) {
     throw unusableDirectoryError(dir, 'it is not empty and was not created by a demo');
   }

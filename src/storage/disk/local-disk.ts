@@ -2,7 +2,7 @@
  * Implements data directories on the local file system, with the LevelDB database in the subdirectory `log`.
  */
 import { constants } from 'node:fs';
-import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { access, chmod, mkdir, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 
 import { errorCodeOf } from '../../wire/thrown.ts';
@@ -35,26 +35,27 @@ import { replayWal } from './wal-replay.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /**
- * Directories that others keep in the root of a volume: ext4, NetApp, Snapper, ZFS, and the Helm chart's
- * restore.sh, which has nowhere else to keep the old data. They are ignored when a data directory is listed.
+ * Entries that others create: ext4, NetApp, Snapper, ZFS, the macOS Finder, and the Helm chart's restore.sh,
+ * which has nowhere else to keep the old data. They are ignored when a data directory is listed.
  */
-const VOLUME_SYSTEM_DIRECTORIES: ReadonlySet<string> = new Set([
+const IGNORED_ENTRIES: ReadonlySet<string> = new Set([
   'lost+found',
   '.snapshot',
   '.snapshots',
   '.zfs',
+  '.DS_Store',
   'before-restore',
 ]);
 
 class LocalDisk implements Disk {
   /**
-   * The directories whose log is being opened. A POSIX lock does not exclude a second node in the same
-   * process.
+   * The real paths of the directories whose log is open or being opened. A POSIX lock does not exclude a
+   * second node in the same process, and that node's attempt to take the lock would release it.
    */
-  readonly #opening = new Set<string>();
+  readonly #inUse = new Set<string>();
 
   at(dir: string): DirectoryHandle {
-    return new LocalDirectory(path.resolve(dir), this.#opening);
+    return new LocalDirectory(path.resolve(dir), this.#inUse);
   }
 }
 
@@ -74,15 +75,15 @@ class LocalDirectory implements DirectoryHandle {
   readonly #log: string;
   readonly #lostDirectory: string;
   readonly #replayDirectory: string;
-  readonly #opening: Set<string>;
+  readonly #inUse: Set<string>;
 
-  constructor(dir: string, opening: Set<string>) {
+  constructor(dir: string, inUse: Set<string>) {
     this.path = dir;
     this.files = new NodeFileEngine(dir);
     this.#log = path.join(dir, LOG_DIRECTORY);
     this.#lostDirectory = path.join(dir, UNFINISHED_LOST_DIRECTORY);
     this.#replayDirectory = path.join(dir, REPLAY_DIRECTORY);
-    this.#opening = opening;
+    this.#inUse = inUse;
   }
 
   async list(): Promise<readonly string[] | null> {
@@ -126,21 +127,23 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
-    if (this.#opening.has(this.path)) throw directoryLockedError(this.path);
-    this.#opening.add(this.path);
+    // A directory has several paths if there are symlinks, or if the file system ignores case.
+    const realPath = await realpath(this.path).catch(() => this.path);
+    if (this.#inUse.has(realPath)) throw directoryLockedError(this.path);
+    this.#inUse.add(realPath);
+    const release = (): void => void this.#inUse.delete(realPath);
     let engine: KeyValueEngine | null = null;
     try {
       if (options.createIfMissing) await ensureDirectoryDurably(this.#log);
       else await this.#verifyAndReplayLog(options);
-      engine = await openLevelEngine(this.#log, options);
+      engine = await openLevelEngine(this.#log, options, release);
       // Sync the directory, because LevelDB does not sync it after writing its CURRENT file.
       await syncDirectory(this.#log);
       return engine;
     } catch (error) {
-      await engine?.close();
+      if (engine === null) release();
+      else await engine.close();
       throw error;
-    } finally {
-      this.#opening.delete(this.path);
     }
   }
 
@@ -272,9 +275,7 @@ export async function listDataDirectory(dir: string): Promise<readonly string[] 
 /** Returns null if there is no such directory. */
 export async function listDirectory(dir: string): Promise<readonly string[] | null> {
   try {
-    return (await retryIfOutOfDescriptors(() => readdir(dir))).filter(
-      (name) => !VOLUME_SYSTEM_DIRECTORIES.has(name),
-    );
+    return (await retryIfOutOfDescriptors(() => readdir(dir))).filter((name) => !IGNORED_ENTRIES.has(name));
   } catch (error) {
     if (errorCodeOf(error) === 'ENOENT') return null;
     throw toUnusableDirectoryError(dir, error);

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
@@ -7,6 +7,7 @@ import { connect } from '../../../src/client/index.ts';
 import type { SettingKey } from '../../../src/server/config/setting-definitions.ts';
 import { type NodeSettingOptions, startNode } from '../../../src/server/index.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
+import { quorate } from '../cli/cli-process.ts';
 
 let data: string;
 
@@ -17,6 +18,19 @@ beforeEach(async () => {
 afterEach(async () => {
   await rm(data, { recursive: true });
 });
+
+test.each(['real', 'link'])(
+  'a second node in the same process is rejected at the %s path, and the first keeps its lock',
+  async (name) => {
+    const real = path.join(data, 'real');
+    await using _ = await startNode({ id: 'a', data: real, port: 0 });
+    await symlink(real, path.join(data, 'link'));
+    const second = startNode({ id: 'a', data: path.join(data, name), port: 0 }).then((node) => node.stop());
+    await expect(second).rejects.toMatchObject({ code: 'DATA_LOCKED' });
+    const { err } = await quorate(['snapshot', 'save', path.join(data, 'copy'), '--data', real]);
+    expect(err).toContain('DATA_LOCKED');
+  },
+);
 
 test('a node without peers serves on a free port, and finds its data at the next start', async () => {
   const said: string[] = [];

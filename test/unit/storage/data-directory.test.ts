@@ -92,6 +92,7 @@ describe('a data directory', () => {
     const unfinished: ((dir: string) => Promise<void>)[] = [
       (dir) => mkdir(path.join(dir, 'log')),
       (dir) => mkdir(path.join(dir, 'lost+found')),
+      (dir) => writeFile(path.join(dir, '.DS_Store'), ''),
       (dir) => writeFile(path.join(dir, `${WATERMARK_FILE}.new`), 'torn'),
       async (dir) => {
         await (await openDirectory(dir)).close();
@@ -135,7 +136,8 @@ describe('a data directory is rejected without any change', () => {
   it('if its path cannot be a directory or cannot be written', async () => {
     const file = path.join(await temporaryDirectory(), 'file');
     await writeFile(file, '');
-    for (const bad of [file, path.join(file, 'data'), '/proc/quorate', '/proc/1', '/sys/quorate/data']) {
+    const kernelPaths = ['/proc/quorate', '/proc/1', '/sys/quorate/data'];
+    for (const bad of [file, path.join(file, 'data'), ...(process.platform === 'linux' ? kernelPaths : [])]) {
       expect(await rejection(openDirectory(bad))).toBe('DATA_DIR_UNUSABLE');
     }
   });
