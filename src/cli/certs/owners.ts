@@ -40,8 +40,21 @@ export async function resolveCertificateOwners(flags: CertsFlags): Promise<reado
     renew === undefined
       ? await Promise.all(parseOwners(flags, hosts).map((owner) => withPrevious(output, owner)))
       : await ownersToRenew(output, renew, hosts);
+  if (renew === undefined) rejectCaseConflicts(owners, await listDirectories(output));
   const hasRoot = owners.some((owner) => owner.name === ROOT) || (await readPrevious(output, ROOT)) !== null;
   return hasRoot ? owners : [...owners, { name: ROOT, use: 'client', hosts: [] }];
+}
+
+/** On a file system that ignores case, as on macOS, two such owners would share one directory and one key. */
+function rejectCaseConflicts(owners: readonly CertificateOwner[], existing: readonly string[]): void {
+  const names = owners.map((owner) => owner.name);
+  const taken = [ROOT, ...existing, ...names];
+  for (const own of names) {
+    const other = taken.find((each) => each !== own && each.toLowerCase() === own.toLowerCase());
+    if (other !== undefined) {
+      throw invalidArgumentError(`the names "${own}" and "${other}" differ only in case`);
+    }
+  }
 }
 
 function parseOwners({ peers: members, clients }: CertsFlags, more: readonly string[]): CertificateOwner[] {

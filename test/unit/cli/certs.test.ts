@@ -156,6 +156,15 @@ test('root is made if it is missing, and is replaced only on request', async () 
   expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('choose a different node ID');
 });
 
+test('names that would share a directory on a case-insensitive file system are rejected', async () => {
+  const output = path.join(dir, 'case');
+  expect(await certs(output, ...PEERS, '--clients', 'Root')).toContain('differ only in case');
+  await certs(output, ...PEERS);
+  for (const clients of ['ci,CI', 'Client']) {
+    expect(await certs(output, '--clients', clients)).toContain('differ only in case');
+  }
+});
+
 test('a misspelled directory or name is rejected, and no CA is created', async () => {
   const output = path.join(dir, 'misspelled');
   expect(await certs(output)).toContain('--peers is required');
