@@ -79,8 +79,8 @@ async function findUsedPort(plans: readonly NodePorts[], isFree: IsPortFree) {
 }
 
 /**
- * Whether this process can listen on the port at 127.0.0.1. A process that listens on 0.0.0.0 also occupies
- * the port.
+ * Whether this process can listen on the port at 127.0.0.1. On Linux, a process that listens on 0.0.0.0 also
+ * occupies the port.
  */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {

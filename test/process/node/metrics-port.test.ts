@@ -13,7 +13,9 @@ import { quorate } from '../cli/cli-process.ts';
 
 const UPGRADE = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-protocol': CLIENT_SUBPROTOCOL };
 
-test('the metrics port serves only metrics and health checks, ignores credentials, and limits its connections', async () => {
+test('the metrics port serves only metrics and health checks, ignores credentials, and limits its connections', {
+  tags: ['linux'],
+}, async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   const tls = cluster.backend.clientKeys;
