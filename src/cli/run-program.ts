@@ -148,7 +148,7 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
     /(^|\/)etcd$/u.test(argv[0] ?? '') ||
     hintForEtcdFlag(/^--?([\w-]+)/u.exec(argv[0] ?? '')?.[1] ?? '') !== null
   ) {
-    return withHint(toUsageError(error, help), 'to run a node in place of etcd, use quorate start');
+    return withHint(toUsageError(error, help), 'to run a node in place of etcd, use the start command');
   }
   const takesSettings = path[0] === 'start' || path[0] === 'config';
   return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);

@@ -125,7 +125,7 @@ test('the standalone service of cluster/README.md serves without init, and keeps
 }, async () => {
   const [, file = ''] = /```yaml\n([^`]+)```/u.exec(readText('cluster/README.md')) ?? [];
   const addresses = await up(
-    file.replace('image: quorate', '$&\n    build: { context: ., dockerfile: cluster/Dockerfile }'),
+    file.replace(/image: .+/u, '$&\n    build: { context: ., dockerfile: cluster/Dockerfile }'),
     1,
   );
   await untilReady(addresses);

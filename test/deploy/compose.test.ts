@@ -69,7 +69,7 @@ function composeFile(project: string): string {
   const labels = `labels: { ${LABEL}: ${project} }`;
   return readText('cluster/compose.yaml')
     .replaceAll(/^ +ports: .*\n/gmu, '')
-    .replaceAll(/^( +)image: quorate$/gmu, `$1image: ${nodeImage()}\n$1${labels}`)
+    .replaceAll(/^( +)image: .+$/gmu, `$1image: ${nodeImage()}\n$1${labels}`)
     .replace(/^volumes: .*$/mu, (line) => line.replaceAll('{}', `{ ${labels} }`))
     .concat(`\nnetworks: { default: { ${labels} } }\n`);
 }

@@ -92,3 +92,13 @@ test('a build that the lockfile references but does not contain is reported', ()
     'not-there is missing: run node scripts/build/complete-lock.mjs',
   ]);
 });
+
+test.each([
+  'cluster/Dockerfile',
+  'cluster/README.md',
+  'cluster/compose.yaml',
+  'compose.yaml',
+  'compose.five.yaml',
+])('%s names the image of this version', (file) => {
+  expect(new Set(readText(file).match(/(?<=quorate:)\d+\.\S+/gu))).toEqual(new Set([manifest['version']]));
+});

@@ -1,5 +1,7 @@
 /** Maps the flags and environment variables of etcd 3.5 to 3.7 to their Quorate equivalents. */
+
 import { isServiceVariable } from '../../server/config/flag-and-env-names.ts';
+import { singleNodeHint } from '../../server/config/start-hints.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 
@@ -96,8 +98,7 @@ export function rejectEtcdVariables(env: Io['env']): void {
   });
   if (hints.length === 0) return;
   const message = 'the environment has etcd settings, which Quorate does not read; replace or unset them';
-  const advice =
-    'Each flag has a variable, such as QUORATE_DATA for --data. For a single node, use --standalone';
+  const advice = `Each flag has a variable, such as QUORATE_DATA for --data. ${singleNodeHint(env, false)}`;
   throw errorWithHint('CONFIG_INVALID', message, [...hints.toSorted(), advice].join('\n'));
 }
 

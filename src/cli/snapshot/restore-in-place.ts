@@ -49,7 +49,7 @@ export async function restoreDataDirectory(
       return loaded;
     }
     const salvaged = await salvageState(directory, state, interrupt);
-    const consent = `run the following command, then start the node:\n  ${formatSalvageCommand(output, clusterName, members)} --accept-loss`;
+    const consent = `repeat your restore command with --accept-loss, then start the node:\n  ${formatSalvageCommand(output, clusterName, members)} --accept-loss`;
     if (!options.acceptLoss) requireNoDataLoss(salvaged, consent);
     notices = describeDataLoss(salvaged);
     return { machine: salvaged.machine, manifest: salvaged.origin };

@@ -8,6 +8,7 @@ import { toEnvName, toFlagName } from '../../server/config/flag-and-env-names.ts
 import { SETTINGS } from '../../server/config/setting-definitions.ts';
 import type { SettingRow } from '../../server/config/setting-types.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
+import { dockerImageOf } from '../../server/config/start-hints.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { rejectEtcdVariables } from '../command/etcd-flags.ts';
 import { applyEnvVariables, envFlag } from '../command/flags.ts';
@@ -59,7 +60,7 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
       setExitCode(
         await runStart(input, io, {
           exitWithParent: exitWithParent === true,
-          commandLine: commandLineOf(command),
+          invocation: { commandLine: commandLineOf(command), image: dockerImageOf(io.env) },
           readNextSettings: () => readNextSettings(input, config),
         }),
       );

@@ -21,7 +21,7 @@ import { isJournal } from '../terminal/journal.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { runWithLog } from './logger.ts';
 import { ParentPipe } from './parent-pipe.ts';
-import { withRecoveryHint } from './recovery-hints.ts';
+import { type Invocation, withRecoveryHint } from './recovery-hints.ts';
 import { collectGrpcGarbage, tuneV8 } from './v8-tuning.ts';
 
 /** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
@@ -33,8 +33,7 @@ export interface StartCommandOptions {
    * If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent.
    */
   readonly exitWithParent: boolean;
-  /** The command line that started the node. */
-  readonly commandLine: string;
+  readonly invocation: Invocation;
   readonly readNextSettings: () => Promise<NodeSettings>;
 }
 
@@ -46,7 +45,7 @@ export async function runStart(
   const settings = resolveForHost(input);
   return await runWithLog(settings, io, (log) =>
     runNode(settings, io, log, options).catch((error: unknown) => {
-      throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.commandLine) : error;
+      throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.invocation) : error;
     }),
   );
 }
@@ -100,7 +99,7 @@ interface StartRetryOptions extends StartCommandOptions {
 async function startNodeWithRetries(
   settings: NodeSettings,
   log: Logger,
-  { stopping, retryForMs, commandLine, readNextSettings }: StartRetryOptions,
+  { stopping, retryForMs, invocation, readNextSettings }: StartRetryOptions,
 ): Promise<RunningNode | null> {
   // The server code is imported only now, so that errors in the settings are reported without waiting for it
   // to load.
@@ -114,7 +113,7 @@ async function startNodeWithRetries(
       if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until) {
         throw error;
       }
-      const { code, message, details } = withRecoveryHint(error, settings, commandLine);
+      const { code, message, details } = withRecoveryHint(error, settings, invocation);
       if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
       logged = message;
     }

@@ -7,7 +7,8 @@ export function formatSalvageCommand(
   dataDir: string,
   clusterName: string,
   members: NodeSettings['peers'],
+  program = 'quorate',
 ): string {
   const peers = members.map(({ id, address }) => `${id}=${formatEndpoint(address)}`).join();
-  return `quorate snapshot restore --data ${shellQuote(dataDir)} --cluster ${shellQuote(clusterName)} --peers ${shellQuote(peers)}`;
+  return `${program} snapshot restore --data ${shellQuote(dataDir)} --cluster ${shellQuote(clusterName)} --peers ${shellQuote(peers)}`;
 }

@@ -18,6 +18,7 @@ import type { HostPort, PeerAddress } from './setting-kinds.ts';
 import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput } from './sources.ts';
 import { UserSettings } from './sources.ts';
+import { dockerImageOf, singleNodeHint } from './start-hints.ts';
 
 const STANDALONE_ID = 'n1';
 const STANDALONE_CLUSTER = 'standalone';
@@ -32,17 +33,17 @@ const STANDALONE_PEER: HostPort = { host: '127.0.0.1', port: 7401 };
  */
 export function resolveSettings(input: SettingsInput): NodeSettings {
   const given = new UserSettings(input);
-  const id = given.require('standalone')
-    ? (given.get('id') ?? STANDALONE_ID)
-    : given.require('id', '; a single node needs only --standalone and --data');
+  const { env = {}, memoryBytes = Infinity, heapBytes = Infinity } = input;
+  const clientListen = given.require('client');
+  const needsInsecure = !isLoopback(clientListen.host) && given.get('tls') === undefined;
+  const advice = given.get('peers') === undefined ? `\n${singleNodeHint(env, needsInsecure)}` : '';
+  const id = given.require('standalone') ? (given.get('id') ?? STANDALONE_ID) : given.require('id', advice);
   const dataDir = given.require('data');
   const standalone = isStandalone(given, input);
   const { clusterName, peers } = standalone
     ? standaloneMembers(given, id)
-    : { clusterName: given.require('cluster'), peers: given.require('peers') };
+    : { clusterName: given.require('cluster', advice), peers: given.require('peers', advice) };
   const own = ownAddress(id, peers);
-  const clientListen = given.require('client');
-  const { memoryBytes = Infinity, heapBytes = Infinity } = input;
   const settings: NodeSettings = {
     ...given.pick(PLAIN_KEYS),
     id,
@@ -59,6 +60,8 @@ export function resolveSettings(input: SettingsInput): NodeSettings {
     memoryBudgetBytes: given.get('memoryBudgetBytes') ?? memory.memoryBudgetFor(memoryBytes),
     history: resolveHistory(given, memoryBytes),
   };
+  // In a container, neither the host nor other containers can reach a port on 127.0.0.1.
+  if (settings.tls === null) rejectExposedPorts(settings, dockerImageOf(env) === null ? undefined : advice);
   checkConsistency(settings);
   return settings;
 }
@@ -175,7 +178,6 @@ function checkConsistency(settings: NodeSettings): void {
       'generate certificates with quorate certs and add --tls DIR',
     );
   }
-  if (tls === null) rejectExposedPorts(settings);
   if (peerListen.port === 0 && ownAddress(settings.id, settings.peers).port !== 0) {
     throw configError(
       `peer is ${formatEndpoint(peerListen)}, but the other nodes need a fixed port`,
@@ -235,25 +237,20 @@ function rejectSharedPorts(settings: NodeSettings): void {
 
 /**
  * Throws CONFIG_INVALID if a port listens beyond loopback and `insecure` is not set. Call it only if TLS is
- * off.
+ * off. `alternative` ends the hint.
  */
-export function rejectExposedPorts({
-  insecure,
-  clientListen,
-  peerListen,
-}: Pick<NodeSettings, 'insecure' | 'clientListen' | 'peerListen'>): void {
+export function rejectExposedPorts(
+  { insecure, clientListen, peerListen }: Pick<NodeSettings, 'insecure' | 'clientListen' | 'peerListen'>,
+  alternative = ', or listen on 127.0.0.1',
+): void {
   if (insecure) return;
-  rejectExposedAddress('client', clientListen);
-  rejectExposedAddress('peer', peerListen);
-}
-
-function rejectExposedAddress(key: string, address: HostPort): void {
-  if (isLoopback(address.host)) return;
-  throw configError(
-    `${key} is ${formatEndpoint(address)}, which is reachable from other hosts, but TLS is disabled`,
-    'enable TLS (quorate certs, then --tls DIR), or listen on 127.0.0.1; ' +
-      'on a trusted network, use --insecure to override',
-  );
+  for (const [key, address] of Object.entries({ client: clientListen, peer: peerListen })) {
+    if (isLoopback(address.host)) continue;
+    throw configError(
+      `${key} is ${formatEndpoint(address)}, which is reachable from other hosts, but TLS is disabled`,
+      `enable TLS (quorate certs, then --tls DIR), or add --insecure on a trusted network${alternative}`,
+    );
+  }
 }
 
 function configError(message: string, hint?: string): QuorateError {

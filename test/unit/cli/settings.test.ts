@@ -442,3 +442,15 @@ test.each(['historyRetentionMs', 'historyRetentionRevisions', 'historyRetentionB
     expect(sharedSettings(settings)['historyRetentionBytes']).not.toBe('unset');
   },
 );
+
+test.each([
+  [{}, {}],
+  [{ client: '0.0.0.0:7400' }, {}],
+  [{ client: '0.0.0.0:7400', tls: 'certs' }, {}],
+  [{ client: '10.0.0.1:7400', id: 'a', data: 'd' }, {}],
+  [{}, { QUORATE_CLIENT: '0.0.0.0:7400', QUORATE_OWN_IMAGE: 'image', KUBERNETES_SERVICE_HOST: '10.0.0.1' }],
+])('the hint for a single node completes the flags %j with the variables %j', (flags, env) => {
+  const advice = rejection({ flags, env }).details.hint?.split('For a single node')[1] ?? '';
+  const added = [...advice.matchAll(/--(\w+)(?: (DIR))?/gu)].map(([, key, value]) => [key, value ?? true]);
+  expect(resolveSettings({ flags: { ...flags, ...Object.fromEntries(added) }, env }).standalone).toBe(true);
+});
