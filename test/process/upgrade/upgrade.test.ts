@@ -30,6 +30,8 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   const writer = new SteadyWriter(await cluster.connect());
   const [n1, n2, n3] = cluster.nodes;
   if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('three nodes');
+  // A new cluster starts at the initial feature level, which may be lower.
+  await untilLevel(cluster, RELEASE);
 
   for (const node of [n1, n2]) await replace(cluster, node, next.main);
   await killLeader(cluster);
@@ -37,9 +39,7 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   expect(await levels(cluster)).toEqual([RELEASE, RELEASE, RELEASE]);
 
   for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
-  await waitFor('the next feature level', async () =>
-    (await levels(cluster)).every((level) => level === NEXT_RELEASE) ? true : undefined,
-  );
+  await untilLevel(cluster, NEXT_RELEASE);
   await killLeader(cluster);
   const written = writer.acknowledged.size;
   await waitFor('more writes', () => (writer.acknowledged.size > written + 100 ? true : undefined));
@@ -135,6 +135,12 @@ async function killLeader(cluster: Cluster): Promise<void> {
 
 async function levels(cluster: Cluster): Promise<readonly (string | null)[]> {
   return (await Promise.all(cluster.nodes.map((node) => node.status()))).map(({ level }) => level);
+}
+
+async function untilLevel(cluster: Cluster, release: string): Promise<void> {
+  await waitFor(`feature level ${release}`, async () =>
+    (await levels(cluster)).every((level) => level === release) ? true : undefined,
+  );
 }
 
 async function missing(cluster: Cluster, { acknowledged }: SteadyWriter): Promise<readonly string[]> {
