@@ -33,7 +33,9 @@ async function prepare(owner) {
       `the tag ${tag} exists. Add a section for the next version to CHANGELOG.md, or delete the tag if it has published nothing`,
     );
   }
-  const names = linesOf(await git('ls-files', '*.md', '*.yaml', 'package.json', 'package-lock.json'));
+  const names = linesOf(
+    await git('ls-files', '*.md', '*.yaml', 'cluster', 'package.json', 'package-lock.json'),
+  );
   const before = new Map(names.map((name) => [name, readFileSync(name, 'utf8')]));
   const after = releasedFiles(before, owner, new Date().toISOString().slice(0, 10));
   const changed = names.filter((name) => after.get(name) !== before.get(name));

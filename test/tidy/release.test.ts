@@ -40,8 +40,9 @@ test('pages install the packages by name only after the first release', () => {
 
 test('a release has no placeholder, and does not say that it is unpublished', () => {
   const stale =
-    /\/OWNER\b|not published|published yet|no release|unreleased|example\.com\/quorate|\squorate:\d+\.\d/u;
-  expect(filesWith(released, stale)).toEqual([]);
+    /\/OWNER\b|not published|published yet|no release|unreleased|example\.com\/quorate|[ =]quorate:\d+\.\d/u;
+  // These two build their own image.
+  expect(filesWith(released, stale)).toEqual(['compose.five.yaml', 'compose.yaml']);
   expect(released.get('CHANGELOG.md')).toContain(` – ${DATE}\n`);
 });
 

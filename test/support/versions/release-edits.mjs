@@ -14,8 +14,9 @@ export const PUBLISHED_SECTIONS = 'scripts/release/published';
 /** For each of those files, the page in which it replaces the section with the same heading. */
 const PAGES_OF_SECTIONS = { 'quick-start.md': 'README.md', 'install.md': 'docs/guide/runtimes.md' };
 /** Matches the files for users. The versions in upgrades.md are examples of an old and a new one. */
-const USER_FILE =
-  /^(?:package\.json|README\.md|(?:cluster\/|docs\/(?!internals|operate\/upgrades)).*\.(?:md|yaml))$/u;
+const USER_FILE = /^(?:package\.json$|README\.md$|cluster\/|docs\/(?!internals|operate\/upgrades).*\.md$)/u;
+/** These build the image from a clone, so they must not give it the published name. */
+const CLONE_COMPOSE_FILES = ['compose.yaml', 'compose.five.yaml'];
 const CHANGELOG_HEADING = /^## (.*)$/mu;
 
 /** Returns the release that package.json describes. @param {string} manifest @returns {Release} */
@@ -82,6 +83,7 @@ export function releasedFiles(original, owner, date) {
   replace('cluster/helm/values.yaml', /(?<=^image:\n {2}repository: ).*/mu, image);
   replace('docs/operate/kubernetes.md', /(?<=image\.repository=)[^,]+/u, image);
   replace('cluster/helm/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gmu, version);
+  for (const file of CLONE_COMPOSE_FILES) replace(file, /(?<=image: quorate:).*/u, version);
   for (const file of ['package.json', 'package-lock.json']) {
     replace(file, /(?<="name": "quorate",\s+"version": ")[^"]+/gu, version);
   }
