@@ -36,13 +36,9 @@ const PAGE_RECORDS = 1_000;
 
 /**
  * Opens and locks the LevelDB database in the existing directory `location`. Rejects with DATA_LOCKED if it
- * is in use. The engine calls `onClosed` once, after it has released the lock.
+ * is in use.
  */
-export async function openLevelEngine(
-  location: string,
-  options: OpenEngineOptions,
-  onClosed = (): void => {},
-): Promise<LevelEngine> {
+export async function openLevelEngine(location: string, options: OpenEngineOptions): Promise<LevelEngine> {
   const database: Database = new Level(location, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -53,7 +49,7 @@ export async function openLevelEngine(
   });
   try {
     await database.open();
-    return new LevelEngine(database, location, onClosed);
+    return new LevelEngine(database, location);
   } catch (error) {
     await database.close();
     throw openingError(location, error);
@@ -86,13 +82,11 @@ export class LevelEngine implements KeyValueEngine {
    * database, because closing any descriptor of a file releases the process's POSIX locks on that file.
    */
   readonly #lockFile: number;
-  readonly #onClosed: () => void;
   #closed = false;
 
-  constructor(database: Database, location: string, onClosed: () => void) {
+  constructor(database: Database, location: string) {
     this.#database = database;
     this.#location = location;
-    this.#onClosed = onClosed;
     this.#commit = callbackify((batch: EngineBatch) =>
       retryIfOutOfDescriptors(() => writeSynced(database, batch), isLogFileOpenFailure),
     );
@@ -198,7 +192,6 @@ export class LevelEngine implements KeyValueEngine {
     this.#closed = true;
     await this.#database.close();
     closeSync(this.#lockFile);
-    this.#onClosed();
   }
 
   /**

@@ -29,7 +29,7 @@ import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
 import { assertNotOpen, openLevelEngine } from './level-engine.ts';
-import { acquireDirectoryLock } from './lock.ts';
+import { acquireDirectoryLock, isLockedByThisProcess } from './lock.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
 
@@ -49,13 +49,13 @@ const IGNORED_ENTRIES: ReadonlySet<string> = new Set([
 
 class LocalDisk implements Disk {
   /**
-   * The real paths of the directories whose log is open or being opened. A POSIX lock does not exclude a
-   * second node in the same process, and that node's attempt to take the lock would release it.
+   * The real paths of the directories whose log is being opened. A POSIX lock does not exclude a second node
+   * in the same process.
    */
-  readonly #inUse = new Set<string>();
+  readonly #opening = new Set<string>();
 
   at(dir: string): DirectoryHandle {
-    return new LocalDirectory(path.resolve(dir), this.#inUse);
+    return new LocalDirectory(path.resolve(dir), this.#opening);
   }
 }
 
@@ -75,15 +75,15 @@ class LocalDirectory implements DirectoryHandle {
   readonly #log: string;
   readonly #lostDirectory: string;
   readonly #replayDirectory: string;
-  readonly #inUse: Set<string>;
+  readonly #opening: Set<string>;
 
-  constructor(dir: string, inUse: Set<string>) {
+  constructor(dir: string, opening: Set<string>) {
     this.path = dir;
     this.files = new NodeFileEngine(dir);
     this.#log = path.join(dir, LOG_DIRECTORY);
     this.#lostDirectory = path.join(dir, UNFINISHED_LOST_DIRECTORY);
     this.#replayDirectory = path.join(dir, REPLAY_DIRECTORY);
-    this.#inUse = inUse;
+    this.#opening = opening;
   }
 
   async list(): Promise<readonly string[] | null> {
@@ -129,21 +129,22 @@ class LocalDirectory implements DirectoryHandle {
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
     // A directory has several paths if there are symlinks, or if the file system ignores case.
     const realPath = await realpath(this.path).catch(() => this.path);
-    if (this.#inUse.has(realPath)) throw directoryLockedError(this.path);
-    this.#inUse.add(realPath);
-    const release = (): void => void this.#inUse.delete(realPath);
+    if (this.#opening.has(realPath)) throw directoryLockedError(this.path);
+    this.#opening.add(realPath);
     let engine: KeyValueEngine | null = null;
     try {
+      if (await isLockedByThisProcess(this.#log)) throw directoryLockedError(this.path);
       if (options.createIfMissing) await ensureDirectoryDurably(this.#log);
       else await this.#verifyAndReplayLog(options);
-      engine = await openLevelEngine(this.#log, options, release);
+      engine = await openLevelEngine(this.#log, options);
       // Sync the directory, because LevelDB does not sync it after writing its CURRENT file.
       await syncDirectory(this.#log);
       return engine;
     } catch (error) {
-      if (engine === null) release();
-      else await engine.close();
+      await engine?.close();
       throw error;
+    } finally {
+      this.#opening.delete(realPath);
     }
   }
 

@@ -3,8 +3,8 @@
  * lock the file LOCK, but would also write other files. So this module opens an empty database in a temporary
  * directory instead, where LOCK is a symlink to the real lock file.
  */
-import { constants } from 'node:fs';
-import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { constants, fstatSync } from 'node:fs';
+import { access, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -89,4 +89,23 @@ async function lockViaSymlink(scratch: string, lock: string): Promise<() => Prom
     }
     throw error;
   }
+}
+
+/**
+ * Returns whether any thread of this process has the log's lock file open. Trying the lock cannot tell:
+ * closing the descriptor of a failed attempt would release the holder's lock (fcntl(2)).
+ */
+export async function isLockedByThisProcess(log: string): Promise<boolean> {
+  const lock = await stat(path.join(log, LOCK_FILE), { bigint: true }).catch(() => null);
+  if (lock === null) return false;
+  const descriptors = await readdir('/dev/fd').catch(() => []);
+  return descriptors.some((descriptor) => {
+    try {
+      const { dev, ino } = fstatSync(Number(descriptor), { bigint: true });
+      return dev === lock.dev && ino === lock.ino;
+    } catch {
+      // The descriptor was closed after the listing.
+      return false;
+    }
+  });
 }

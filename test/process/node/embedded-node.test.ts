@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
@@ -8,6 +10,11 @@ import type { SettingKey } from '../../../src/server/config/setting-definitions.
 import { type NodeSettingOptions, startNode } from '../../../src/server/index.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
 import { quorate } from '../cli/cli-process.ts';
+
+const BUILT_SERVER = new URL('../../../dist/server/index.js', import.meta.url).href;
+const START_IN_WORKER = `import(${JSON.stringify(BUILT_SERVER)})
+  .then(({ startNode }) => startNode({ id: 'a', data: require('node:worker_threads').workerData, port: 0 }))
+  .then((node) => node.stop())`;
 
 let data: string;
 
@@ -20,13 +27,13 @@ afterEach(async () => {
 });
 
 test.each(['real', 'link'])(
-  'a second node in the same process is rejected at the %s path, and the first keeps its lock',
+  'a second node in a worker thread is rejected at the %s path, and the first keeps its lock',
   async (name) => {
     const real = path.join(data, 'real');
     await using _ = await startNode({ id: 'a', data: real, port: 0 });
     await symlink(real, path.join(data, 'link'));
-    const second = startNode({ id: 'a', data: path.join(data, name), port: 0 }).then((node) => node.stop());
-    await expect(second).rejects.toMatchObject({ code: 'DATA_LOCKED' });
+    const second = new Worker(START_IN_WORKER, { eval: true, workerData: path.join(data, name) });
+    await expect(once(second, 'exit')).rejects.toMatchObject({ code: 'DATA_LOCKED' });
     const { err } = await quorate(['snapshot', 'save', path.join(data, 'copy'), '--data', real]);
     expect(err).toContain('DATA_LOCKED');
   },
