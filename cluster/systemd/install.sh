@@ -54,6 +54,7 @@ reject_other_ca() {
 install_archive() {
   if [ -e "$CURRENT/bin/quorate" ]; then
     [ -z "$archive" ] || echo "kept the installed version, $(readlink "$CURRENT"). To change it, see $CURRENT/docs/operate/upgrades.md"
+    [ -e /usr/local/bin/quorate ] || ln -sf "$CURRENT/bin/quorate" /usr/local/bin/quorate
     return
   fi
   [ -n "$archive" ] || fail "quorate is not installed on this host: pass quorate-server-VERSION.tar.gz as an argument"

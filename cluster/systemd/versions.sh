@@ -18,9 +18,14 @@ fail() {
   exit 1
 }
 
+# The settings may have been provisioned before install.sh has created the user.
+has_node() {
+  [ -e "$SETTINGS" ] && id quorate >/dev/null 2>&1
+}
+
 # Runs a command with the Node.js that systemd finds. The jobs need only the permissions that every user has.
 as_service() {
-  if [ -e "$SETTINGS" ]; then user=quorate; else user=nobody; fi
+  if has_node; then user=quorate; else user=nobody; fi
   setpriv --reuid="$user" --regid="$(id -g "$user")" --init-groups env -i PATH="$SYSTEMD_PATH" "$@"
 }
 
@@ -35,7 +40,7 @@ check() {
     // Loads the dependencies, including the LevelDB binding.
     import("quorate/server");') && as_service "$1/bin/quorate" --version >/dev/null ||
     fail "version $version cannot run on this host. Nothing was changed"
-  [ -e "$SETTINGS" ] || return 0
+  has_node || return 0
   as_service "$1/bin/quorate" config print --config "$SETTINGS" >/dev/null ||
     fail "version $version rejects $SETTINGS. Nothing was changed"
 }
@@ -43,7 +48,7 @@ check() {
 # Protects a running node from a version that rejects its feature level. A stopped node may switch for a restore.
 # The node locks its data directory, so this inspects a copy of the identity file, which records the level.
 check_data_format() {
-  [ -e "$SETTINGS" ] && systemctl is-active --quiet quorate || return 0
+  has_node && systemctl is-active --quiet quorate || return 0
   identity=$(node -p 'require(process.argv[1]).data' "$SETTINGS")/quorate.identity
   [ -e "$identity" ] || return 0
   cp "$identity" "$work"
@@ -110,6 +115,8 @@ use_version() {
 # It renames first, so that an interruption cannot leave a partial version.
 remove_version() {
   [ "$version" != "$(readlink current)" ] || fail "version $version is selected: select another version first"
+  # A running node has its LevelDB binding mapped, and loads other files on demand.
+  ! grep -qsF "$VERSIONS/$version/" /proc/[0-9]*/maps || fail "version $version is still running: restart the services first"
   [ ! -e "$version" ] || mv "$version" "$work"
 }
 
@@ -119,7 +126,9 @@ case $#:${1-}:$version in 1:add: | 2:use:[0-9]* | 2:remove:[0-9]*) ;; *) fail "$
 
 mkdir -p "$VERSIONS"
 cd "$VERSIONS"
-exec 9<.
+# Any user who can open the lock file could block upgrades.
+(umask 077 && touch .lock)
+exec 9<.lock
 flock --nonblock 9 || fail "another versions.sh is running on this host"
 work=$VERSIONS/.work
 trap 'rm -rf "$work"' EXIT

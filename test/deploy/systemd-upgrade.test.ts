@@ -133,14 +133,19 @@ test('after the feature level has risen, a rollback stops no node, and a restore
   await expect(site.type(block('Rollback', 0))).rejects.toThrow("cannot read this node's data format");
   expect(await statusField('version')).toEqual([NEW, NEW, NEW]);
 
+  // A host that was added after the upgrade lacks the old version too.
+  await site.type(block('Remove an old version', 0));
   for (const at of [0, 1]) await site.type(block('Restore the previous version', at), 'prod\n');
   expect(await statusField('version')).toEqual([OLD, OLD, OLD]);
   await expectArchiving();
 });
 
-test('only a version that is not selected can be removed', async () => {
+test('only a version that is neither selected nor running can be removed', async () => {
   const remove = block('Remove an old version', 0);
   await expect(site.type(remove)).rejects.toThrow('is selected');
+  await site.on(N3, `${VERSIONS} use ${NEW}`);
+  await expect(site.type(remove)).rejects.toThrow('is still running');
+  await site.on(N3, `${VERSIONS} use ${OLD}`);
   await site.type(remove.replace(OLD, NEW));
   await expectOnlyOldVersion();
 });
@@ -188,7 +193,7 @@ async function expectRejected(source: string, error: string): Promise<void> {
 }
 
 async function expectOnlyOldVersion(): Promise<void> {
-  expect(await site.on(N3, 'ls -A /opt/quorate')).toBe(`${OLD}\ncurrent\nversions.sh\n`);
+  expect(await site.on(N3, 'ls -A /opt/quorate')).toBe(`.lock\n${OLD}\ncurrent\nversions.sh\n`);
 }
 
 async function expectArchiving(): Promise<void> {

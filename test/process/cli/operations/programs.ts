@@ -12,7 +12,7 @@ export const NOT_RUN: Readonly<Record<string, string>> = {
 };
 
 /** Turns the paths of a machine into paths in its directory, which is `$root`. */
-const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|opt|var)/#\1$root/\2/#g"`;
+const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|opt|usr/local|var)/#\1$root/\2/#g"`;
 
 /**
  * Shell scripts that imitate a program. A machine is the directory `$SITE/ADDRESS`.
