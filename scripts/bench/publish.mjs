@@ -80,9 +80,10 @@ Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless 
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
 
-**Maintenance under load** uses 500,000 keys. One client with all three endpoints starts 1,000 calls per second, one in five a put, whether or not
+**Maintenance under load** uses 500,000 keys. 100,000 of them are written again with single puts, so that etcd has truncated its log.
+Each system keeps its default election timeout. One client with all three endpoints starts 1,000 calls per second, one in five a put, whether or not
 earlier calls have returned. Latency counts from the time at which a call was due, and includes failed calls. A call fails if it returns an error or
-takes more than 5 s. The benchmark adds no retries to those of the clients: Quorate's SDK retries a put whose outcome is unknown, and etcd's client does not.
+takes more than 5 s. The benchmark adds no retries to those of the clients: Quorate's SDK retries a put whose outcome is unknown, and etcd's client (3.4, from Debian) does not.
 
 | phase | procedure |
 |---|---|

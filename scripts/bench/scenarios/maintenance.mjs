@@ -26,6 +26,8 @@ import { fill } from './fill.mjs';
  */
 
 const KEYS = 500_000;
+/** etcd 3.5 truncates its log after this many entries. Until then, a new member would replay the whole log. */
+const ETCD_SNAPSHOT_COUNT = 100_000;
 /** The timeout is the default of `etcdctl`. */
 const LOAD = /** @type {const} */ ({ perSecond: 1_000, operation: 'get', putShare: 0.2, timeoutMs: 5_000 });
 /** etcd rejects a membership change until its members have been connected for this long. */
@@ -64,6 +66,11 @@ export async function maintenance(trial) {
   const cluster = { ...instance, backups, members };
   const keySpace = Math.ceil(KEYS * scale);
   await fill(trial, keySpace);
+  await trial.generator.measure(contender, [instance.addressOf(await instance.leader())], {
+    keys: 'sequential',
+    count: Math.ceil(ETCD_SNAPSHOT_COUNT * scale),
+    outstanding: 256,
+  });
   for (const server of servers) await untilRejoined(cluster, server);
 
   const targets = servers.map((server) => instance.addressOf(server));
