@@ -1,4 +1,4 @@
-# Three nodes with TLS, as the model for production. README.md beside this file says how to make the image and how to
+# Three nodes with TLS, as the model for production. README.md beside this file says how to start and
 # reach the nodes.
 x-node: &node
   image: quorate:0.3.0

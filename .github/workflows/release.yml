@@ -93,9 +93,23 @@ jobs:
       - run: sha256sum --check SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "$NOTES" ./*
 
+  site:
+    needs: archive
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.pages.outputs.page_url }}
+    steps:
+      - id: pages
+        uses: actions/deploy-pages@v5
+
   # A version on npm cannot be replaced, so it is published after everything that its pages refer to.
   packages:
-    needs: archive
+    needs: site
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
@@ -111,17 +125,3 @@ jobs:
           name: release
           path: release
       - run: node scripts/release/publish-packages.mjs --provenance
-
-  site:
-    needs: packages
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    permissions:
-      pages: write
-      id-token: write
-    environment:
-      name: github-pages
-      url: ${{ steps.pages.outputs.page_url }}
-    steps:
-      - id: pages
-        uses: actions/deploy-pages@v5

@@ -117,6 +117,7 @@ async function writeManifest() {
   const main = JSON.parse(await read('package.json'));
   const shared = [
     'version',
+    'keywords',
     'homepage',
     'repository',
     'bugs',

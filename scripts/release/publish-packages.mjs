@@ -6,15 +6,15 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 
 import { attempt } from '../../test/support/engine/command.mjs';
 import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.mjs';
 
 const options = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));
-if (owner === NO_OWNER) {
-  process.stderr.write('release: this is not a release commit; see CONTRIBUTING.md#releases\n');
+if (owner === NO_OWNER || !existsSync(`release/quorate-${version}.tgz`)) {
+  process.stderr.write('release: run npm run release:prepare and npm run release first\n');
   process.exit(1);
 }
 

@@ -92,3 +92,8 @@ test('a missing passage fails the release instead of staying as it is', () => {
   const renamed = withEdit(today, 'cluster/helm/values.yaml', '\nimage:', '\nnodeImage:');
   expect(() => releasedFiles(renamed, 'ada', DATE)).toThrow('cluster/helm/values.yaml has no passage');
 });
+
+test('a version below the previous one is rejected', () => {
+  const lower = withEdit(released, 'CHANGELOG.md', '\n## ', '\n## 0.2.10 – unreleased\n\n## ');
+  expect(() => releasedFiles(lower, 'ada', DATE)).toThrow('must be higher');
+});

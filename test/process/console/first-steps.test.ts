@@ -11,8 +11,6 @@ import { checkLayout, openBrowser, TOLERATES_ONE, waitForText } from './browser.
 import { CodeBlocks, type DemoShell, Reader } from './reader.ts';
 
 const TUTORIAL = 'docs/guide/getting-started.md';
-/** This command has run before the tests. */
-const INSTALL = 'npm ci --ignore-scripts';
 const CTRL_C = Buffer.from('\u0003');
 const timeout = 240_000;
 
@@ -88,8 +86,7 @@ async function followReadme(reader: Reader, nodes: 3 | 5): Promise<{ shell: Demo
 
 async function followTutorial(reader: Reader): Promise<void> {
   const blocks = new CodeBlocks(TUTORIAL);
-  const [install, start = ''] = blocks.next();
-  expect(install).toBe(INSTALL);
+  const [start = ''] = blocks.next();
   const shell = await reader.startDemo(start);
   const page = await open(shell.consoleUrl);
   await waitForText(page, TOLERATES_ONE, '.headline');

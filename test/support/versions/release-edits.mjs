@@ -41,6 +41,10 @@ export function newestEntryOf(changelog) {
   if (version === undefined) {
     throw new Error(`the first section of CHANGELOG.md is "${heading}"; name it "X.Y.Z – unreleased"`);
   }
+  const [, previous = '0'] = changelog.match(/(?<=^## )\d\S*/gmu) ?? [];
+  if (version.localeCompare(previous, 'en', { numeric: true }) <= 0) {
+    throw new Error(`the first version in CHANGELOG.md is ${version}; it must be higher than ${previous}`);
+  }
   return { version, date };
 }
 
