@@ -145,7 +145,9 @@ export class ClusterTracker {
     if (leader === null || !reports.every((each) => each.id === leader || isConnectedTo(each, leader))) {
       return false;
     }
-    return reports.filter((each) => each.leader !== null).length < this.responding.length;
+    // A node counts as catching up until it learns of the new leader's first commit.
+    const inSync = reports.filter((each) => each.leader !== null && !each.isCatchingUp);
+    return inSync.length < this.responding.length;
   }
 
   #showHeld(): void {

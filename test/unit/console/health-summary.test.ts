@@ -287,6 +287,26 @@ test('a transfer shows no warning, although the nodes report it one after the ot
   expect(summarizeHealth(cluster).leader).toBe('n2');
 });
 
+test.each([
+  [false, 3_000, 'good'],
+  [true, 4_000, 'warn'],
+])(
+  "a transfer is shown after the new leader's first commit or two seconds (still waiting: %s)",
+  (isWaiting, laterMs, tone) => {
+    const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
+    const pollAll = (isCatchingUp: boolean, now: number): void => {
+      cluster.recordStatus('n2', reportOf('n2', { term: 5, leader: 'n2' }), now);
+      for (const id of ['n1', 'n3']) {
+        cluster.recordStatus(id, reportOf(id, { term: 5, leader: 'n2', isCatchingUp }), now);
+      }
+    };
+    pollAll(true, 2_000);
+    expect(summarizeHealth(cluster).findings.map(({ what }) => what)).toEqual([]);
+    pollAll(isWaiting, laterMs);
+    expect(summarizeHealth(cluster)).toMatchObject({ tone, leader: 'n2' });
+  },
+);
+
 test('a transfer that leaves the cluster without a leader is shown after two seconds', () => {
   const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
   for (const now of [2_000, 3_000, 4_000]) {
