@@ -10,9 +10,11 @@ ENV NODE_ENV=production
 WORKDIR /app
 COPY . ./
 
-# Builds a clone. It is one step, so that no layer keeps the tools.
+# Builds a clone. It is one step, so that no layer keeps the tools. npm does not prune TypeScript, which is an optional
+# peer of valibot.
 ARG BUILD="npm ci --include=dev --ignore-scripts --no-audit && npm run build \
-  && npm prune --omit=dev --ignore-scripts --no-audit && rm -rf src scripts dist/sim ~/.npm && chmod -R a+rX ."
+  && npm prune --omit=dev --ignore-scripts --no-audit \
+  && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc src scripts dist/sim ~/.npm && chmod -R a+rX ."
 RUN ["node", "-e", "if (!fs.existsSync('dist')) child_process.execSync(process.env.BUILD, { stdio: 'inherit' }); fs.symlinkSync('/app/dist/bin/quorate.js', '/usr/local/bin/quorate');"]
 
 # The directories belong to an unnamed, unprivileged user. New volumes take over the owner. Those in /ca are for

@@ -96,6 +96,8 @@ test.each([
     await untilReady(addresses);
     await quorateIn('n1', 'transfer');
     await quorateIn('n1', 'status', '--check');
+    const listPackages = ['node', '--print', "fs.readdirSync('node_modules').join()"];
+    expect(await compose('exec', '-T', 'n1', ...listPackages)).not.toContain('typescript');
 
     // The console of n1 asks each node at the address that the node advertises.
     const origin = `http://${addresses[0]}`;
