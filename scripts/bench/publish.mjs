@@ -56,6 +56,9 @@ This page compares the throughput, latency, resource usage and recovery times of
 
 ${summary(run)}
 
+The speed of a shared host can change twofold between measurements, so check the ranges below, and do not compare one row with another.
+[The cost of mTLS and RBAC](../internals/performance.md#the-cost-of-mtls-and-rbac) is measured separately for that reason.
+
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 
 ## Method

@@ -22,7 +22,6 @@ export function report(run) {
     ...ofEarlierRuns(run),
     ...warnings(run),
     overview(run),
-    ...securityCost(run),
     ...measuredWorkloads(run).map(
       (each) =>
         `### ${each.name}: ${each.about}\n\n${each === MAINTENANCE ? maintenanceDetails(run) : details(run, each)}`,
@@ -37,7 +36,6 @@ const SUMMARY_ROWS = [
   ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
   ["The same, etcd with Quorate's timeouts", 'F1t', 'freezeMs', ' ms'],
   ["64 concurrent writers, each store's own client", 'W2', 'opsPerSecond', ' writes/s'],
-  ['The same, with mTLS and RBAC', 'W2s', 'opsPerSecond', ' writes/s'],
   ["64 concurrent writers, etcd's client", 'W2go', 'opsPerSecond', ' writes/s'],
   ['64 concurrent writers, 16 KiB values', 'V1', 'opsPerSecond', ' writes/s'],
   ['One writer', 'W1', 'opsPerSecond', ' writes/s'],
@@ -220,31 +218,6 @@ function details(run, workload) {
     ]);
   const head = ['', ...names.map((name) => FIGURES[name]), `ratio to etcd: ${FIGURES[workload.compared[0]]}`];
   return table([head, ...rows]);
-}
-
-/** Compares each secured workload with its plain one, if both were measured. @param {Run} run */
-function securityCost(run) {
-  const names = /** @type {const} */ (['opsPerSecond', 'serverCpuUs', 'clientCpuUs']);
-  const rows = measuredWorkloads(run).flatMap((secured) => {
-    const { plain } = secured;
-    if (plain === undefined) return [];
-    return contendersOf(run).flatMap((contender) => {
-      const before = samplesOf(run, plain, contender);
-      const after = samplesOf(run, secured, contender);
-      if (before.length === 0 || after.length === 0) return [];
-      const cells = names.map((name) => {
-        const medians = [plain, secured].map((each) => figure(median(valuesOf(run, each, contender, name))));
-        return `${medians.join(' → ')} (${figure(median(ratiosByRepeat(after, before, name)))}x)`;
-      });
-      return [[plain.about, contender, ...cells]];
-    });
-  });
-  if (rows.length === 0) return [];
-  return [
-    '### The cost of mTLS and RBAC',
-    'Each cell shows the median without and with security, and the median of the per-run ratios.',
-    table([['workload', 'system', ...names.map((name) => FIGURES[name])], ...rows]),
-  ];
 }
 
 /** @param {Run} run */
