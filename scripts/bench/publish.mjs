@@ -56,8 +56,7 @@ This page compares the throughput, latency, resource usage and recovery times of
 
 ${summary(run)}
 
-The speed of a shared host can change twofold between measurements, so check the ranges below, and do not compare one row with another.
-[The cost of mTLS and RBAC](../internals/performance.md#the-cost-of-mtls-and-rbac) is measured separately for that reason.
+The speed of a shared host can change twofold between measurements, so check the ranges below before you rely on a difference.
 
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 
@@ -76,7 +75,8 @@ Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless 
   5 s samples differ by at most 30% in CPU time and 5% in memory.
 - **Rows with mTLS and RBAC** repeat the gets and puts on a second cluster, which requires certificates from clients and peers. The client's certificate
   names a user whose role covers one prefix. Each run checks that a key outside it and a client without a certificate are rejected. etcd serves HTTP on a
-  separate port, as it recommends for production.
+  separate port, as it recommends for production. These rows run minutes after the plain ones, and can be faster by chance, so
+  [the cost of mTLS and RBAC](limits.md#the-cost-of-mtls-and-rbac) is measured separately.
 - **Large puts, jobs and the lock** each start on a new cluster.
 - **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key. etcd's client also sends
   keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node.

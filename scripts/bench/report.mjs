@@ -82,14 +82,9 @@ function valuesOf(run, workload, contender, name) {
  * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
 export function ratiosOf(run, workload, contender, name) {
-  return ratiosByRepeat(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
-}
-
-/** @param {ReturnType<typeof samplesOf>} samples @param {typeof samples} bases @param {FigureName} name */
-function ratiosByRepeat(samples, bases, name) {
-  const base = new Map(bases.map(({ repeat, value }) => [repeat, value[name]]));
-  return samples
-    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (base.get(repeat) ?? Number.NaN))
+  const peer = new Map(samplesOf(run, workload, PEER).map(({ repeat, value }) => [repeat, value[name]]));
+  return samplesOf(run, workload, contender)
+    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (peer.get(repeat) ?? Number.NaN))
     .filter((ratio) => Number.isFinite(ratio));
 }
 

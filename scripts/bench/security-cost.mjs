@@ -18,9 +18,11 @@ import { PHASES, WORKLOADS } from './workloads.mjs';
 /**
  * @typedef {import('./workloads.mjs').Trial} Trial
  * @typedef {import('./workloads.mjs').Figures} Figures
+ * @typedef {{ plain: Trial, secured: Trial }} Pair
  */
 
-const ROUNDS = 9;
+/** Even, because the plain and the secured cluster swap places after each round. */
+const ROUNDS = 8;
 const FIRST_WARMUP_MS = 8_000;
 const TURN = { warmupMs: 200, measureMs: 1_000, scale: 1 };
 
@@ -35,9 +37,11 @@ try {
   for (const name of ['quorate', 'etcd']) {
     pairs.push({ name, plain: await start(name, false), secured: await start(name, true) });
   }
-  const rows = [['workload', 'system', 'plain ops/s', 'secured: ops/s', 'secured: server CPU/op']];
+  const rows = [
+    ['workload', 'system', 'plain ops/s', 'secured / plain: ops/s', 'secured / plain: server CPU/op'],
+  ];
   for (const workload of workloads) {
-    const results = await takeTurns(workload);
+    const results = await takeTurns(workload, pairs);
     for (const { name, plain, secured } of pairs) {
       rows.push([workload.about, name, ...compare(results.get(plain) ?? [], results.get(secured) ?? [])]);
     }
@@ -50,6 +54,7 @@ try {
 /** @param {string} name of the contender @param {boolean} isSecured */
 async function start(name, isSecured) {
   const contender = ofEtcd[name] ?? contenderNamed(name);
+  process.stderr.write(`starting ${contender.about}\n`);
   const instance = await contender.start(3, { canDelayFsync: false, hasQuorateTimeouts: false, isSecured });
   const trial = { ...TURN, name, contender, instance, generator: new WarmGenerator(name) };
   trials.push(trial);
@@ -58,15 +63,24 @@ async function start(name, isSecured) {
   return trial;
 }
 
-/** Returns each cluster's figures, by round. @param {import('./workloads.mjs').Workload} workload */
-async function takeTurns({ about, run }) {
+/**
+ * Returns each cluster's figures, by round. Background work can outlast a turn, so both clusters of a pair
+ * follow the other system equally often.
+ * @param {import('./workloads.mjs').Workload} workload @param {readonly Pair[]} pairs
+ */
+async function takeTurns({ about, run }, pairs) {
   process.stderr.write(`${Math.round(process.uptime())} s: ${about}\n`);
   for (const trial of trials) await run({ ...trial, warmupMs: FIRST_WARMUP_MS });
   /** @type {Map<Trial, Figures[]>} */
   const results = new Map(trials.map((trial) => [trial, []]));
   for (let round = 0; round < ROUNDS; round += 1) {
-    for (const trial of round % 2 === 0 ? trials : trials.toReversed()) {
-      results.get(trial)?.push(await run(trial));
+    const order = pairs.flatMap(({ plain, secured }) =>
+      round % 2 === 0 ? [plain, secured] : [secured, plain],
+    );
+    for (const trial of order) {
+      const figures = await run(trial);
+      if (figures.failed !== undefined) throw new Error(`${figures.failed} calls to ${trial.name} failed`);
+      results.get(trial)?.push(figures);
     }
   }
   return results;
