@@ -10,6 +10,8 @@ export interface SourceFile {
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 const SKIPPED_DIRECTORIES = new Set(['.git', 'node_modules', 'dist', 'coverage', 'tmp', '.temp']);
+/** The output of documented commands. Source directories elsewhere have the same names. */
+const SKIPPED_PATHS = new Set(['release', 'data']);
 const TEXT_EXTENSIONS = new Set(
   '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );
@@ -32,6 +34,7 @@ export function paths(dir = ''): readonly string[] {
   const found: string[] = [];
   for (const entry of readdirSync(path.join(ROOT, dir), { withFileTypes: true })) {
     const name = path.posix.join(dir, entry.name);
+    if (SKIPPED_PATHS.has(name)) continue;
     if (entry.isFile()) found.push(name);
     else if (entry.isDirectory() && !SKIPPED_DIRECTORIES.has(entry.name)) found.push(...paths(name));
   }
