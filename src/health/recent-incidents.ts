@@ -99,7 +99,7 @@ function checkExpiryDelays(select: Select): readonly Finding[] {
   const grace = select('lease-grace');
   if (longestMsOf(grace) >= threshold('expiryDelayMs')) {
     reasons.push(
-      `lease expiry was delayed by up to ${longest(grace)} ${period(grace)}: the leader gave clients a grace period to reconnect after a restart or leader change`,
+      `lease expiry was delayed by up to ${longest(grace)} ${period(grace)}: the leader gave clients a grace period to reconnect after a node failure or leader change`,
     );
   }
   const pauses = select('cluster-time-pause');

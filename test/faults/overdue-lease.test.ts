@@ -1,13 +1,15 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { MAX_GRACE_MS, MIN_FLEET_SIZE } from '../../src/server/loop/leader/fleet-grace.ts';
+import { MAX_GRACE_MS } from '../../src/server/loop/leader/fleet-grace.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
 
 const WAIT_TIMEOUT_MS = 60_000;
+/** With this many leases, a grace period allows a delay of 18 s. */
+const LEASE_COUNT = 300;
 
 // Guarantees: LEASE-4
 test('an overdue lease stays alive through a leader kill and hung disks, and doctor reports both delays', {
@@ -16,8 +18,7 @@ test('an overdue lease stays alive through a leader kill and hung disks, and doc
 }, async () => {
   await using cluster = await startCluster(withFaults({ nodes: 3 }));
   const db = await cluster.connect({ timeoutMs: WAIT_TIMEOUT_MS });
-  for (let count = 0; count < MIN_FLEET_SIZE; count += 1) await (await cluster.connect()).put('session', '');
-  await db.leases.grant({ ttlMs: 600_000 });
+  await Promise.all(Array.from({ length: LEASE_COUNT }, () => db.leases.grant({ ttlMs: 600_000 })));
   expect(await quorate(['transfer', '--endpoints', cluster.endpoints])).toMatchObject({ code: 0 });
   const lease = await db.leases.grant({ ttlMs: 1_000 });
   await db.put('expiring', '', { ttlMs: 1_000 });
@@ -26,7 +27,7 @@ test('an overdue lease stays alive through a leader kill and hung disks, and doc
 
   await cluster.kill9(await cluster.leader());
   // By then, the grace period of the old leader would have ended.
-  await untilLeaderReports(cluster, 'quorate_lease_overdue_seconds', 6.5);
+  await untilLeaderReports(cluster, 'quorate_lease_overdue_seconds', 7.5);
   for (const node of cluster.alive) await cluster.stallSync(node, MAX_GRACE_MS / 2);
   const attached = db.put('attached', '', { lease });
   await untilLeaderReports(cluster, 'quorate_cluster_time_paused_seconds_total', 6);

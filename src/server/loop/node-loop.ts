@@ -187,7 +187,8 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
-      onReconnected: (at) => this.#grace.onClientReconnected(this.clients.writerCount, at),
+      onReconnected: (at) =>
+        this.#grace.onClientReconnected(this.clients.writerCount, raft.clusterTimeMs, at),
       clusterTimeMs: () => raft.clusterTimeMs,
       timers,
       options: {
@@ -347,14 +348,13 @@ export class NodeLoop {
       case 'responseMemoryFreed':
         return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
-        this.#grace.openReconnectWindow(now);
         this.#view.linkUp(event.peer);
         this.#stability.linkUp(event.peer, now);
         if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
-        this.#grace.onNodeLost(now);
+        this.#grace.onPeerLost(this.#raft.clusterTimeMs, now);
         this.#view.linkDown(event.peer);
         this.#stability.linkDown(event.peer);
         this.#writes.peerDown(event.peer);
@@ -417,7 +417,7 @@ export class NodeLoop {
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
     }
     if (this.#view.isLeader && this.applied.term === this.#view.term && !this.#machine.isUnfinished) {
-      this.#grace.startIfRequested(this.#clock.stamp(now));
+      this.#grace.completeTakeover(this.#clock.stamp(now));
     }
     this.timers.runDue(now, pausedMs);
     this.#drainRaft(now);
@@ -510,7 +510,7 @@ export class NodeLoop {
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.#view.isLeader && (!led || leadership.term !== term)) {
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
-      this.#grace.onNodeLost(now);
+      this.#grace.onElected(now);
     }
     this.leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);

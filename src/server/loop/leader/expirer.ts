@@ -3,7 +3,7 @@
  * compares the deadlines with the current cluster time (cluster-clock.ts), and proposes a `leaseExpire`,
  * `sessionExpire` or `keyExpire` operation for those that are due. Every node then applies that operation.
  *
- * During a grace period (fleet-grace.ts), a lease or session is due only `MAX_OVERDUE_MS` after its deadline.
+ * After the loss of a node, a lease or session is due only some time after its deadline (fleet-grace.ts).
  *
  * At most one operation of each kind is in progress, and each has a size limit. So even while a million keys
  * expire together, other writes are served and leases expire on time.

@@ -1,28 +1,33 @@
 /**
- * Tracks the grace period after a restart or a failover, in which a fleet (`MIN_FLEET_SIZE` or more clients)
- * may be unable to renew its leases. During that period, the leader expires only leases and sessions that are
- * overdue by `MAX_OVERDUE_MS` (expirer.ts). A fleet's renewals are delayed for two reasons:
+ * Decides how long the leader keeps overdue leases and sessions (expirer.ts), while a fleet of clients may be
+ * unable to renew them. The allowed delay is proportional to the number of clients that an event affects:
  *
- * - All clients lose a node at once, and move their requests and watches. This takes CPU time in proportion
- *   to their number, and their renewals wait behind that work.
- * - Clients that have lost all their connections need a new one, and thousands of TLS handshakes take longer
- *   than a TTL. The leader cannot see the clients that still wait, but it sees those that arrive. Every
- *   client connects to every node, so the other nodes need not report theirs.
+ *   event                  why renewals are late                     50 clients   2,000 clients
+ *   this node takes over   all clients may need new connections      3 s          120 s
+ *   clients reconnect      others still wait for their handshakes    10 s         120 s
+ *   a peer is lost         clients are busy moving their watches     1.15 s       7 s
  *
- * When the period ends, all overdue leases expire at once. So it is measured in cluster time, which pauses
- * during an outage, and each of these events starts a full one: this node becomes the leader, it loses a
- * peer, or a client of a returning fleet arrives.
+ * The first two events start or extend a grace period. The loss of a peer does neither, because a sick node
+ * repeats it forever. Each delay counts from the replicated deadline, so repeated events do not add up.
+ *
+ * When a period ends, all overdue leases expire at once. So it is measured in cluster time, which pauses
+ * during an outage. Followers count reconnects too, so that a new leader continues the period of the old one.
  */
 import type { Millis } from '../../../base/clock.ts';
 
-/** Fewer clients than this recover well within a TTL, and get no grace period. */
-export const MIN_FLEET_SIZE = 32;
 /**
- * The longest that grace periods delay an expiry. It counts from the replicated deadline, so it holds for any
- * sequence of leaders and clients. In a rolling restart with 2,000 TLS clients on two cores, live leases
- * were up to 80 s overdue, and a maximum of 60 s deleted 487 of them.
+ * In a rolling restart with 2,000 TLS clients on two cores, live leases were up to 80 s overdue, and a
+ * maximum of 60 s deleted 487 of them.
  */
 export const MAX_OVERDUE_MS = 120_000;
+const OVERDUE_PER_CLIENT_MS = 60;
+/**
+ * Even in a small fleet, a dial can hang for 10 s: after a power cut, or if a load balancer picks a frozen
+ * node. A 10 s lease is then up to 7 s overdue. Each reconnect adds only a part of that time, because one
+ * client with a bad link does not show that others are waiting.
+ */
+const MAX_HUNG_DIAL_OVERDUE_MS = 7_000;
+const HUNG_DIAL_OVERDUE_PER_RECONNECT_MS = 2_000;
 /**
  * An overdue lease has no TTL left, so the period includes the time that a renewal of a 10 s lease normally
  * has to succeed.
@@ -31,22 +36,30 @@ const BASE_GRACE_MS = 7_000;
 /** With 2,000 clients on two cores, renewals were up to 7 s late after the loss of a node. */
 const GRACE_PER_CLIENT_MS = 3;
 export const MAX_GRACE_MS = 17_000;
-/**
- * Only clients that arrive this soon after a restart count. Otherwise the ordinary reconnects of a growing
- * fleet would delay expiry.
- */
+/** The time that a regularly renewed 10 s lease has left when the leader notices the loss of a peer. */
+const MIN_REMAINING_TTL_MS = 6_000;
+/** Only clients that arrive this soon after a node's loss count, so a healthy cluster delays no expiry. */
 export const RECONNECT_WINDOW_MS = 300_000;
+
+interface GracePeriod {
+  /** The cluster time at which the period ends. */
+  untilMs: Millis;
+  /** The number of clients when this node took over; 0 if it has not taken over during the period. */
+  takeoverClientCount: number;
+  reconnectCount: number;
+  /** The most connections that this node has had at a reconnect. */
+  peakConnectionCount: number;
+}
 
 export class FleetGrace {
   readonly #countClients: () => number;
-  /** The cluster time at which the grace period ends. */
-  #untilMs: Millis = 0;
-  /** True from an event that starts a grace period until `startIfRequested` has counted the clients. */
-  #isRequested = false;
-  /** When this node started, or last saw another node stop or start. */
-  #restartSeenAt: Millis;
-  /** The most connections that this node has had at a reconnect since `#restartSeenAt`. */
-  #peakConnectionCount = 0;
+  #period = emptyPeriod();
+  /** The delay that the last loss of a peer allows, and the cluster time until which it does. */
+  #peerLoss = { overdueMs: 0, untilMs: 0 };
+  /** True from this node's election until its state is up to date. */
+  #isTakingOver = false;
+  /** When this node last started, took over, or lost a peer. */
+  #nodeLostAt: Millis;
 
   /**
    * `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to
@@ -54,7 +67,7 @@ export class FleetGrace {
    */
   constructor(countClients: () => number, now: Millis) {
     this.#countClients = countClients;
-    this.#restartSeenAt = now;
+    this.#nodeLostAt = now;
   }
 
   /**
@@ -62,38 +75,64 @@ export class FleetGrace {
    * up to date, because a lease looks more overdue than it is while its renewals are not applied yet.
    */
   allowedOverdueMs(clusterTimeMs: Millis): Millis {
-    if (this.#isRequested) return Number.POSITIVE_INFINITY;
-    return clusterTimeMs < this.#untilMs ? MAX_OVERDUE_MS : 0;
+    if (this.#isTakingOver) return Number.POSITIVE_INFINITY;
+    return Math.max(
+      clusterTimeMs < this.#period.untilMs ? overdueMsDuring(this.#period) : 0,
+      clusterTimeMs < this.#peerLoss.untilMs ? this.#peerLoss.overdueMs : 0,
+    );
+  }
+
+  onElected(now: Millis): void {
+    this.#nodeLostAt = now;
+    this.#isTakingOver = true;
   }
 
   /** Called by a leader whose state is up to date. An older state may lack the fleet's sessions and leases. */
-  startIfRequested(clusterTimeMs: Millis): void {
-    if (!this.#isRequested) return;
-    this.#isRequested = false;
+  completeTakeover(clusterTimeMs: Millis): void {
+    if (!this.#isTakingOver) return;
+    this.#isTakingOver = false;
+    const period = this.#startOrExtendPeriod(clusterTimeMs);
+    period.takeoverClientCount = Math.max(period.takeoverClientCount, this.#countClients());
+    period.peakConnectionCount = 0;
+  }
+
+  /** Gives a 10 s lease as much time for its next renewal as a grace period would, but no more. */
+  onPeerLost(clusterTimeMs: Millis, now: Millis): void {
+    this.#nodeLostAt = now;
     const clientCount = this.#countClients();
-    if (clientCount < MIN_FLEET_SIZE) return;
-    const graceMs = Math.min(BASE_GRACE_MS + clientCount * GRACE_PER_CLIENT_MS, MAX_GRACE_MS);
-    this.#untilMs = Math.max(this.#untilMs, clusterTimeMs + graceMs);
-  }
-
-  /** Called when another node starts. */
-  openReconnectWindow(now: Millis): void {
-    this.#restartSeenAt = now;
-    this.#peakConnectionCount = 0;
-  }
-
-  /** Called when the link to another node closes, and when this node takes over as the leader. */
-  onNodeLost(now: Millis): void {
-    this.openReconnectWindow(now);
-    this.#isRequested = true;
+    const durationMs = periodMs(clientCount);
+    const overdueMs = Math.min(durationMs - MIN_REMAINING_TTL_MS, clientCount * OVERDUE_PER_CLIENT_MS);
+    this.#peerLoss = { overdueMs, untilMs: clusterTimeMs + durationMs };
   }
 
   /** Called for each client that may hold leases and had lost all its connections. */
-  onClientReconnected(connectionCount: number, now: Millis): void {
+  onClientReconnected(connectionCount: number, clusterTimeMs: Millis, now: Millis): void {
+    if (now - this.#nodeLostAt > RECONNECT_WINDOW_MS) return;
     // Count a reconnect only if the number of connections reaches a new peak, as it does while a fleet
-    // returns. Otherwise one client that keeps losing its connection would delay every expiry.
-    if (connectionCount <= this.#peakConnectionCount) return;
-    this.#peakConnectionCount = connectionCount;
-    if (now - this.#restartSeenAt <= RECONNECT_WINDOW_MS) this.#isRequested = true;
+    // returns. Otherwise one client that keeps losing its connection would count as a whole fleet.
+    if (clusterTimeMs < this.#period.untilMs && connectionCount <= this.#period.peakConnectionCount) return;
+    const period = this.#startOrExtendPeriod(clusterTimeMs);
+    period.peakConnectionCount = connectionCount;
+    period.reconnectCount += 1;
   }
+
+  #startOrExtendPeriod(clusterTimeMs: Millis): GracePeriod {
+    if (clusterTimeMs >= this.#period.untilMs) this.#period = emptyPeriod();
+    this.#period.untilMs = Math.max(this.#period.untilMs, clusterTimeMs + periodMs(this.#countClients()));
+    return this.#period;
+  }
+}
+
+function emptyPeriod(): GracePeriod {
+  return { untilMs: 0, takeoverClientCount: 0, reconnectCount: 0, peakConnectionCount: 0 };
+}
+
+function periodMs(clientCount: number): Millis {
+  return Math.min(BASE_GRACE_MS + clientCount * GRACE_PER_CLIENT_MS, MAX_GRACE_MS);
+}
+
+function overdueMsDuring({ takeoverClientCount, reconnectCount }: GracePeriod): Millis {
+  const handshakesMs = Math.max(takeoverClientCount, reconnectCount) * OVERDUE_PER_CLIENT_MS;
+  const hungDialMs = Math.min(reconnectCount * HUNG_DIAL_OVERDUE_PER_RECONNECT_MS, MAX_HUNG_DIAL_OVERDUE_MS);
+  return Math.min(handshakesMs + hungDialMs, MAX_OVERDUE_MS);
 }

@@ -4,7 +4,7 @@
  */
 import { invariant } from '../../../base/assert.ts';
 import { Db } from '../../../client/db.ts';
-import { MAX_GRACE_MS, MAX_OVERDUE_MS, MIN_FLEET_SIZE } from '../../../server/loop/leader/fleet-grace.ts';
+import { MAX_GRACE_MS, MAX_OVERDUE_MS } from '../../../server/loop/leader/fleet-grace.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
 import { encodeClientMessages } from '../../../wire/messages/client-codec.ts';
@@ -29,8 +29,8 @@ const MIXES: readonly (readonly Disruption[])[] = [
 ];
 /** The leader counts sessions as clients, so idle sessions enlarge a fleet at little CPU cost. */
 const FLEETS = [
-  { clientCount: MIN_FLEET_SIZE + 1, idleSessionCount: 0 },
-  { clientCount: 3, idleSessionCount: MIN_FLEET_SIZE },
+  { clientCount: 33, idleSessionCount: 0 },
+  { clientCount: 3, idleSessionCount: 32 },
   { clientCount: 3, idleSessionCount: 300 },
   { clientCount: 3, idleSessionCount: 1_500 },
 ];

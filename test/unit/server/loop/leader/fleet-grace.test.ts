@@ -1,9 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
 
 import {
-  MAX_GRACE_MS,
+  FleetGrace,
   MAX_OVERDUE_MS,
-  MIN_FLEET_SIZE,
   RECONNECT_WINDOW_MS,
 } from '../../../../../src/server/loop/leader/fleet-grace.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
@@ -27,7 +26,7 @@ class Leader extends LoopFixture {
   #now = 0;
   #nextId = 100;
 
-  constructor({ clients = MIN_FLEET_SIZE, user = 'app', uptimeMs = 0 } = {}) {
+  constructor({ clients = 50, user = 'app', uptimeMs = 0 } = {}) {
     super(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
     this.loop.step({ type: 'clientClosed', connection: 1 }, 0);
     this.settle(0);
@@ -88,23 +87,54 @@ class Leader extends LoopFixture {
   }
 }
 
-describe('after the loss of a node', () => {
-  // Guarantees: LEASE-4
+describe('while a follower keeps crashing', () => {
+  // Guarantees: LEASE-7
   test.each([
-    [MIN_FLEET_SIZE - 1, 'app', TTL_MS],
-    [200, 'reader', TTL_MS],
-    [200, 'app', 7_600],
-    [5_000, 'app', MAX_GRACE_MS],
-  ])('with %i clients of the user %s, a lease of 1 s expires after %i ms', (clients, user, expectedMs) => {
+    [5, 'app', 300],
+    [50, 'app', 1_150],
+    [200, 'reader', 100],
+    [2_000, 'app', 7_000],
+    [5_000, 'app', 11_000],
+  ])('with %i clients of the user %s, a lease expires %i ms late', (clients, user, lateMs) => {
     const leader = new Leader({ clients, user });
-    leader.losePeer();
-    expect(leader.runUntilExpiry()).toBe(expectedMs);
+    expect(leader.runUntilExpiry(() => leader.losePeer())).toBe(TTL_MS + lateMs);
   });
+
+  // Guarantees: LEASE-7, TTL-3
+  test('a key expires on time, and a session as late as a lease', () => {
+    const leader = new Leader();
+    const { machine } = leader;
+    const key = Buffer.from('k');
+    leader.send({ type: 'put', key, value: key, conditions: [], returnPrevious: false, ttlMs: TTL_MS });
+    leader.send({ type: 'sessionOpen', ttlMs: TTL_MS });
+    const crash = (): void => leader.losePeer();
+    expect(leader.runUntil(() => machine.expiringKeyCount === 0, crash)).toBe(TTL_MS);
+    expect(leader.runUntil(() => machine.sessionCount === 0, crash)).toBe(1_150);
+  });
+
+  // Guarantees: LEASE-7
+  test('one client that reconnects after each crash adds no delay to 2,000 leases', () => {
+    const leader = new Leader({ clients: 17 });
+    for (let id = 2n; id <= 2_000n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: 600_000 });
+    leader.runUntil(() => leader.machine.leaseCount === 2_000);
+    const crashAndReconnect = (): void => {
+      leader.losePeer();
+      leader.close(leader.open('app', { isReconnecting: true }));
+    };
+    expect(leader.runUntil(() => leader.machine.leaseCount < 2_000, crashAndReconnect)).toBe(TTL_MS + 7_000);
+  });
+});
+
+describe('after 200 clients have reconnected', () => {
+  function leaderWithReturnedFleet(): Leader {
+    const leader = new Leader({ clients: 0 });
+    for (let count = 0; count < 200; count += 1) leader.open('app', { isReconnecting: true });
+    return leader;
+  }
 
   // Guarantees: LEASE-4
   test('an overdue lease is reported, and can be renewed', () => {
-    const leader = new Leader();
-    leader.losePeer();
+    const leader = leaderWithReturnedFleet();
     leader.runFor(7_000);
     expect(leader.meters.overdueLease).toEqual({ overdueMs: 6_000, isInGrace: true });
     leader.send({ type: 'leaseRenew', ids: [1n] });
@@ -115,22 +145,54 @@ describe('after the loss of a node', () => {
 
   // Guarantees: LEASE-2
   test('a hung disk uses up only one election timeout of the grace period', () => {
-    const leader = new Leader({ clients: 200 });
-    leader.losePeer();
+    const leader = leaderWithReturnedFleet();
     leader.runFor(3_000);
     leader.hangDisk(100_000);
     expect(leader.runUntilExpiry()).toBe(7_600 - 3_000 - 600);
     expect(leader.meters.clusterTimePausedMs).toBe(100_000 - 600);
   });
 
-  test('a second loss starts a full grace period, even if the fleet is disconnected and one lease is overdue', () => {
-    const leader = new Leader();
-    for (let id = 2n; id <= 50n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: 60_000 });
-    leader.losePeer();
-    leader.runFor(7_000);
-    leader.loop.clients.onAllClosed();
-    leader.losePeer();
-    expect(leader.runUntil(() => leader.machine.leaseCount < 50)).toBe(7_150);
+  // Guarantees: LEASE-7
+  test('a follower that keeps crashing does not extend the grace period', () => {
+    const leader = leaderWithReturnedFleet();
+    expect(leader.runUntilExpiry(() => leader.losePeer())).toBe(7_600);
+  });
+});
+
+describe('a new leader', () => {
+  function takeOver(grace: FleetGrace, timeMs: number): void {
+    grace.onElected(timeMs);
+    grace.completeTakeover(timeMs);
+  }
+
+  // Guarantees: LEASE-4
+  test.each([
+    [5, 300, 7_015],
+    [50, 3_000, 7_150],
+    [5_000, 120_000, 17_000],
+  ])('of %i clients allows a delay of %i ms for %i ms', (clientCount, overdueMs, periodMs) => {
+    const grace = new FleetGrace(() => clientCount, 0);
+    takeOver(grace, 0);
+    expect(grace.allowedOverdueMs(periodMs - 1)).toBe(overdueMs);
+    expect(grace.allowedOverdueMs(periodMs)).toBe(0);
+  });
+
+  test('does not lower the delay as leases expire, until the period has ended', () => {
+    let clientCount = 500;
+    const grace = new FleetGrace(() => clientCount, 0);
+    takeOver(grace, 0);
+    clientCount = 50;
+    takeOver(grace, 5_000);
+    expect(grace.allowedOverdueMs(10_000)).toBe(30_000);
+    takeOver(grace, 20_000);
+    expect(grace.allowedOverdueMs(20_000)).toBe(3_000);
+  });
+
+  test('waits for hung dials if clients have reconnected while it was a follower', () => {
+    const grace = new FleetGrace(() => 50, 0);
+    for (let count = 1; count <= 10; count += 1) grace.onClientReconnected(count, 0, 0);
+    takeOver(grace, 5_000);
+    expect(grace.allowedOverdueMs(10_000)).toBe(10_000);
   });
 });
 
@@ -156,34 +218,24 @@ test('a new leader proposes no expiry while its state may lack renewals', () => 
   expect(operations).toEqual([{ type: 'leaseRenew', ids: [] }]);
 });
 
-// Guarantees: LEASE-3, TTL-3
-test('while a node keeps crashing, a key expires on time, and leases and sessions at the maximum', () => {
-  const leader = new Leader();
-  const { machine } = leader;
-  const key = Buffer.from('k');
-  leader.send({ type: 'put', key, value: key, conditions: [], returnPrevious: false, ttlMs: TTL_MS });
-  leader.send({ type: 'sessionOpen', ttlMs: 2 * TTL_MS });
-  const crash = (): void => leader.losePeer();
-  expect(leader.runUntil(() => machine.expiringKeyCount === 0, crash)).toBe(TTL_MS);
-  expect(leader.runUntilExpiry(crash)).toBe(MAX_OVERDUE_MS);
-  expect(leader.runUntil(() => machine.sessionCount === 0, crash)).toBe(TTL_MS);
-});
-
-/** Returns when the lease expires, while two clients per second connect for 30 s. */
+/** Returns when the lease expires, while 20 clients per second connect for 30 s. */
 function expiresAfterMs(leader: Leader, { user = 'app', isReconnecting = true } = {}): number {
-  return leader.runUntilExpiry((elapsedMs) => elapsedMs <= 30_000 && leader.open(user, { isReconnecting }));
+  return leader.runUntilExpiry((elapsedMs) => {
+    if (elapsedMs > 30_000) return;
+    for (let count = 0; count < 10; count += 1) leader.open(user, { isReconnecting });
+  });
 }
 
 describe('while clients connect for 30 s, a lease of 1 s', () => {
   // Guarantees: LEASE-4
   test('lasts for a grace period after the last client has returned to a restarted leader', () => {
-    expect(expiresAfterMs(new Leader())).toBe(37_300);
+    expect(expiresAfterMs(new Leader())).toBe(38_950);
   });
 
   test('lasts as long if the fleet has lost its connections to another node', () => {
     const leader = new Leader({ uptimeMs: RECONNECT_WINDOW_MS + 1 });
     leader.losePeer();
-    expect(expiresAfterMs(leader)).toBe(37_300);
+    expect(expiresAfterMs(leader)).toBe(38_950);
   });
 
   // Guarantees: LEASE-3
@@ -191,16 +243,15 @@ describe('while clients connect for 30 s, a lease of 1 s', () => {
     ['the clients have other connections', {}, { isReconnecting: false }],
     ['the clients may only read', {}, { user: 'reader' }],
     ['the clients have no permission', {}, { user: 'unknown' }],
-    ['the node has few clients', { clients: 0 }, {}],
     ['no node has restarted recently', { uptimeMs: RECONNECT_WINDOW_MS + 1 }, {}],
   ])('expires on time if %s', (_, node, clients) => {
     expect(expiresAfterMs(new Leader(node), clients)).toBe(TTL_MS);
   });
 
-  test('gets only one grace period from a client that keeps losing its connection', () => {
+  test('expires only 2 s late because of a client that keeps losing its connection', () => {
     const leader = new Leader();
     expect(leader.runUntilExpiry(() => leader.close(leader.open('app', { isReconnecting: true })))).toBe(
-      7_100,
+      3_100,
     );
   });
 });
