@@ -116,12 +116,13 @@ describe('while a follower keeps crashing', () => {
   test('one client that reconnects after each crash adds no delay to 2,000 leases', () => {
     const leader = new Leader({ clients: 17 });
     for (let id = 2n; id <= 2_000n; id += 1n) leader.send({ type: 'leaseGrant', id, ttlMs: 600_000 });
-    leader.runUntil(() => leader.machine.leaseCount === 2_000);
+    const grantedMs = leader.runUntil(() => leader.machine.leaseCount === 2_000);
     const crashAndReconnect = (): void => {
       leader.losePeer();
       leader.close(leader.open('app', { isReconnecting: true }));
     };
-    expect(leader.runUntil(() => leader.machine.leaseCount < 2_000, crashAndReconnect)).toBe(TTL_MS + 7_000);
+    const expiredMs = grantedMs + leader.runUntil(() => leader.machine.leaseCount < 2_000, crashAndReconnect);
+    expect(expiredMs).toBe(TTL_MS + 7_000);
   });
 });
 
