@@ -23,11 +23,14 @@ export const MAX_OVERDUE_MS = 120_000;
 const OVERDUE_PER_CLIENT_MS = 60;
 /**
  * Even in a small fleet, a dial can hang for 10 s: after a power cut, or if a load balancer picks a frozen
- * node. A 10 s lease is then up to 7 s overdue. Each reconnect adds only a part of that time, because one
- * client with a bad link does not show that others are waiting.
+ * node. A 10 s lease is then up to 7 s overdue.
  */
 const MAX_HUNG_DIAL_OVERDUE_MS = 7_000;
-const HUNG_DIAL_OVERDUE_PER_RECONNECT_MS = 2_000;
+/**
+ * One client with a bad link does not show that others are waiting. So a reconnect adds only this much to the
+ * time for hung dials, and to the length of the current period. Rarer reconnects cannot keep a period going.
+ */
+const GRACE_PER_RECONNECT_MS = 2_000;
 /**
  * An overdue lease has no TTL left, so the period includes the time that a renewal of a 10 s lease normally
  * has to succeed.
@@ -53,7 +56,7 @@ interface GracePeriod {
 
 export class FleetGrace {
   readonly #countClients: () => number;
-  #period = emptyPeriod();
+  #period = newPeriod(0);
   /** The delay that the last loss of a peer allows, and the cluster time until which it does. */
   #peerLoss = { overdueMs: 0, untilMs: 0 };
   /** True from this node's election until its state is up to date. */
@@ -91,7 +94,7 @@ export class FleetGrace {
   completeTakeover(clusterTimeMs: Millis): void {
     if (!this.#isTakingOver) return;
     this.#isTakingOver = false;
-    const period = this.#startOrExtendPeriod(clusterTimeMs);
+    const period = this.#startOrExtendPeriod(clusterTimeMs, MAX_GRACE_MS);
     period.takeoverClientCount = Math.max(period.takeoverClientCount, this.#countClients());
     period.peakConnectionCount = 0;
   }
@@ -111,20 +114,22 @@ export class FleetGrace {
     // Count a reconnect only if the number of connections reaches a new peak, as it does while a fleet
     // returns. Otherwise one client that keeps losing its connection would count as a whole fleet.
     if (clusterTimeMs < this.#period.untilMs && connectionCount <= this.#period.peakConnectionCount) return;
-    const period = this.#startOrExtendPeriod(clusterTimeMs);
+    const period = this.#startOrExtendPeriod(clusterTimeMs, GRACE_PER_RECONNECT_MS);
     period.peakConnectionCount = connectionCount;
     period.reconnectCount += 1;
   }
 
-  #startOrExtendPeriod(clusterTimeMs: Millis): GracePeriod {
-    if (clusterTimeMs >= this.#period.untilMs) this.#period = emptyPeriod();
-    this.#period.untilMs = Math.max(this.#period.untilMs, clusterTimeMs + periodMs(this.#countClients()));
+  #startOrExtendPeriod(clusterTimeMs: Millis, maxExtensionMs: Millis): GracePeriod {
+    const { untilMs } = this.#period;
+    const fullUntilMs = clusterTimeMs + periodMs(this.#countClients());
+    if (clusterTimeMs >= untilMs) this.#period = newPeriod(fullUntilMs);
+    else if (fullUntilMs > untilMs) this.#period.untilMs = Math.min(fullUntilMs, untilMs + maxExtensionMs);
     return this.#period;
   }
 }
 
-function emptyPeriod(): GracePeriod {
-  return { untilMs: 0, takeoverClientCount: 0, reconnectCount: 0, peakConnectionCount: 0 };
+function newPeriod(untilMs: Millis): GracePeriod {
+  return { untilMs, takeoverClientCount: 0, reconnectCount: 0, peakConnectionCount: 0 };
 }
 
 function periodMs(clientCount: number): Millis {
@@ -133,6 +138,6 @@ function periodMs(clientCount: number): Millis {
 
 function overdueMsDuring({ takeoverClientCount, reconnectCount }: GracePeriod): Millis {
   const handshakesMs = Math.max(takeoverClientCount, reconnectCount) * OVERDUE_PER_CLIENT_MS;
-  const hungDialMs = Math.min(reconnectCount * HUNG_DIAL_OVERDUE_PER_RECONNECT_MS, MAX_HUNG_DIAL_OVERDUE_MS);
+  const hungDialMs = Math.min(reconnectCount * GRACE_PER_RECONNECT_MS, MAX_HUNG_DIAL_OVERDUE_MS);
   return Math.min(handshakesMs + hungDialMs, MAX_OVERDUE_MS);
 }

@@ -189,6 +189,18 @@ describe('a new leader', () => {
     expect(grace.allowedOverdueMs(20_000)).toBe(3_000);
   });
 
+  // Guarantees: LEASE-7
+  test('ends its grace period although each crash of a follower brings one more client', () => {
+    const grace = new FleetGrace(() => 2_000, 0);
+    takeOver(grace, 0);
+    for (let crashCount = 1; crashCount <= 100; crashCount += 1) {
+      const timeMs = crashCount * 5_000;
+      grace.onPeerLost(timeMs, timeMs);
+      grace.onClientReconnected(crashCount, timeMs, timeMs);
+      if (timeMs >= 20_000) expect(grace.allowedOverdueMs(timeMs)).toBeLessThan(7_500);
+    }
+  });
+
   test('waits for hung dials if clients have reconnected while it was a follower', () => {
     const grace = new FleetGrace(() => 50, 0);
     for (let count = 1; count <= 10; count += 1) grace.onClientReconnected(count, 0, 0);
