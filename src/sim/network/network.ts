@@ -8,6 +8,7 @@
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
 
+import { decodeClientFrame } from '../../wire/messages/client-codec.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Kernel } from '../kernel/kernel.ts';
@@ -43,6 +44,8 @@ interface NetworkParts {
 export class Network implements SocketNetwork {
   readonly conditions: NetworkConditions;
   readonly messageFaults = new MessageFaultInjector();
+  /** When a node received the hello of a client that reports `isReconnecting`, in ascending order. */
+  readonly reconnectTimesMs: number[] = [];
   readonly #kernel: Kernel;
   readonly #trace: TraceHash;
   readonly #ports = new Map<string, ListeningPort>();
@@ -260,6 +263,7 @@ export class Network implements SocketNetwork {
       delivery.type === 'frame' && bytes !== undefined ? { type: 'frame' as const, bytes } : delivery;
     if (arrived.type === 'frame') this.#recordDeliveredFrame(arrived.bytes);
     pipe.to.owner.run(() => {
+      if (isReconnectingHello(pipe, arrived)) this.reconnectTimesMs.push(this.#kernel.now());
       pipe.framesArrived += 1;
       pipe.to.receive(arrived);
     });
@@ -387,6 +391,13 @@ interface Pipe {
  */
 function hasFirstFrame({ framesArrived }: Pipe): boolean {
   return framesArrived >= 1;
+}
+
+function isReconnectingHello(pipe: Pipe, delivery: Delivery): boolean {
+  if (hasFirstFrame(pipe) || pipe.kind !== 'client' || pipe.isFromServer) return false;
+  if (delivery.type !== 'frame') return false;
+  const decoded = decodeClientFrame(delivery.bytes, { maxFrameBytes: delivery.bytes.length });
+  return decoded.ok && decoded.value.some((each) => each.type === 'hello' && each.isReconnecting === true);
 }
 
 function isHandshakeDone({ framesArrived }: Pipe): boolean {

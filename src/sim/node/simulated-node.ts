@@ -73,6 +73,8 @@ export class SimulatedNode {
   hasOpened = false;
   /** When the node last ended a turn without an open request, and without a proposal or read in progress. */
   idleAtMs = 0;
+  /** The highest number of client connections, sessions or leases that the node has had after a turn. */
+  peakClientCount = 0;
   readonly settings: NodeSettings;
   readonly disk: SimulatedDisk;
   /**
@@ -239,6 +241,11 @@ export class SimulatedNode {
       if (observation.type !== 'turned') return;
       const runtime = this.running?.runtime ?? null;
       if (runtime?.loop.openRequests === 0 && runtime.loop.pendingCount === 0) this.idleAtMs = kernel.now();
+      if (runtime !== null) {
+        const { sessionCount, leaseCount } = runtime.machine;
+        const { connectionCount } = runtime.loop.clients;
+        this.peakClientCount = Math.max(this.peakClientCount, connectionCount, sessionCount, leaseCount);
+      }
       if (isReady || !isRuntimeReady(runtime)) return;
       isReady = true;
       for (const listener of this.onReady) listener();

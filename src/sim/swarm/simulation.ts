@@ -21,6 +21,7 @@ import type { ClientOperation, History } from '../linearizability/index.ts';
 import { TracePrinter } from '../narrate/trace-printer.ts';
 import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
+import { observeClients } from '../node/observed-clients.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import { type AllClients, countInFlight } from '../workload/all-clients.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
@@ -321,7 +322,8 @@ class Simulation {
       await this.#forks.wipeForkedNodesAndWait(this.kernel, (node) => this.#wipeForkedNode(node));
     }
     await this.#logArchive?.check({ hasRecovered }, (...counted) => this.#countLifecycleEvent(...counted));
-    const state = { nodes: this.#members, watchers: this.#clients.watchers, hasRecovered };
+    const clients = observeClients(this);
+    const state = { nodes: this.#members, clients, watchers: this.#clients.watchers, hasRecovered };
     return this.#buildResult(this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }
 
@@ -405,7 +407,8 @@ class Simulation {
   /** Checks the responses so far, because later ones may come from another history. */
   #checkFirstHistory(): void {
     this.#logArchive?.onSingleHistoryOver();
-    const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
+    const clients = observeClients(this);
+    const state = { nodes: [], clients, watchers: this.#clients.watchers, hasRecovered: false };
     this.#runCheck(() => this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }
 

@@ -42,8 +42,9 @@ export interface SteadyLeader {
  * down in proportion. In addition the leader's no-op and the expiry must be committed, and each may have to
  * wait for the write before it.
  */
-function abandonedLeaseBoundMs({ writeMs, maxElectionTimeoutMs }: SteadyLeader): number {
-  return (ABANDONED_TTL_MS + MAX_LATENESS_MS) * Math.max(1, writeMs / maxElectionTimeoutMs) + 4 * writeMs;
+function abandonedLeaseBoundMs({ writeMs, maxElectionTimeoutMs }: SteadyLeader, graceMs: number): number {
+  const clusterMs = ABANDONED_TTL_MS + MAX_LATENESS_MS + graceMs;
+  return clusterMs * Math.max(1, writeMs / maxElectionTimeoutMs) + 4 * writeMs;
 }
 
 /**
@@ -104,10 +105,18 @@ export interface AbandonedLease {
   readonly grantedAtMs: number;
 }
 
-/** Checks that an abandoned lease that still exists is not overdue. @throws InvariantViolation */
-export function checkAbandonedLease(lease: AbandonedLease, leader: SteadyLeader, nowMs: number): void {
+/**
+ * Checks that an abandoned lease that still exists is not overdue. `graceMs` is the delay that a grace period
+ * may add, in cluster time. @throws InvariantViolation
+ */
+export function checkAbandonedLease(
+  lease: AbandonedLease,
+  leader: SteadyLeader,
+  nowMs: number,
+  graceMs = 0,
+): void {
   const ledMs = nowMs - Math.max(lease.grantedAtMs, leader.sinceMs);
-  if (ledMs <= abandonedLeaseBoundMs(leader)) return;
+  if (ledMs <= abandonedLeaseBoundMs(leader, graceMs)) return;
   const detail = `lease ${lease.id} of ${ABANDONED_TTL_MS} ms still exists after ${ledMs.toFixed(0)} ms with one leader and disk writes within ${leader.writeMs} ms`;
   throw new InvariantViolation(ABANDONED, null, nowMs, detail);
 }

@@ -11,6 +11,9 @@
  *
  *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
  *
+ * A grace period (grace-bounds.ts) allows a further delay, but only soon after a fault, an election or a
+ * reconnect.
+ *
  * test/property/sim/idle-leases.test.ts checks long leases through failovers in a cluster that writes nothing
  * else.
  */
@@ -20,6 +23,7 @@ import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { step } from '../../model/operations.ts';
 import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
+import { gracePeriodMs, maxGraceDelayMs } from './grace-bounds.ts';
 
 /** An entry of the log with the time at which it was first applied. */
 export interface TimedEntry extends CommittedEntry {
@@ -39,6 +43,14 @@ export interface LeaseExpiryStats {
    * without a working leader does not count.
    */
   readonly maxLateMs: number;
+}
+
+/** What the simulator has seen of a run's clients. */
+export interface ObservedClients {
+  /** The highest number of connections, sessions or leases on any node. */
+  readonly peakCount: number;
+  /** When clients returned after losing all their connections, in ascending order. */
+  readonly reconnectTimesMs: readonly number[];
 }
 
 export const MAX_LATENESS_MS = 1_000;
@@ -67,13 +79,16 @@ export function checkLeaseExpiry(
   log: readonly ProposedEntry[],
   faultFreeMs: (fromMs: number, toMs: number) => number,
   behindMs: (fromMs: number, toMs: number) => number,
+  clients: ObservedClients = { peakCount: 0, reconnectTimesMs: [] },
 ): LeaseExpiryStats {
   let state = EMPTY_STATE;
   const renewed = new Map<bigint, LeaseRenewal>();
   const led = new TimeWithLeader(faultFreeMs);
+  const grace = new PossibleGrace(clients, faultFreeMs);
   const lateMs: number[] = [];
   for (const entry of log) {
     led.recordCommit(entry);
+    grace.recordCommit(entry, led.ms);
     const { index, term, atMs } = entry;
     state = advanceTime(state, entry.clusterTimeMs);
     for (const [ordinal, { operation }] of entry.requests.entries()) {
@@ -88,7 +103,7 @@ export function checkLeaseExpiry(
         const since = renewed.get(id);
         if (since === undefined) continue;
         const late = led.ms - since.withLeaderMs - since.ttlMs - behindMs(since.atMs, atMs);
-        checkLateness(id, since.ttlMs, late, atMs);
+        checkLateness(id, since.ttlMs, late - grace.maxDelayMs(led.ms - late), atMs);
         lateMs.push(late);
       }
     }
@@ -107,6 +122,48 @@ function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number)
 function leasesGrantedOrRenewed(operation: Operation, response: OperationResponse): readonly bigint[] {
   if (operation.type === 'leaseRenew') return operation.ids;
   return response.type === 'leaseGrant' ? [response.lease] : [];
+}
+
+/** Tracks until when the leader may be in a grace period. Times are on the clock of `TimeWithLeader`. */
+class PossibleGrace {
+  readonly #clients: ObservedClients;
+  readonly #faultFreeMs: (fromMs: number, toMs: number) => number;
+  #last = { term: 0, atMs: 0 };
+  #reconnectCount = 0;
+  #untilMs = 0;
+  /** The end of the last period that had a reconnect. */
+  #reconnectsUntilMs = -Infinity;
+
+  constructor(clients: ObservedClients, faultFreeMs: (fromMs: number, toMs: number) => number) {
+    this.#clients = clients;
+    this.#faultFreeMs = faultFreeMs;
+  }
+
+  recordCommit({ term, atMs }: TimedEntry, nowMs: number): void {
+    const { peakCount, reconnectTimesMs } = this.#clients;
+    const last = this.#last;
+    this.#last = { term, atMs };
+    const endMs = nowMs + gracePeriodMs(peakCount);
+    const isElection = term !== last.term;
+    // The loss of a peer never allows more than an election does.
+    if (isElection || this.#faultFreeMs(last.atMs, atMs) < atMs - last.atMs) this.#untilMs = endMs;
+    // A new leader extends the period that it began as a follower.
+    if (isElection && nowMs < this.#reconnectsUntilMs) this.#reconnectsUntilMs = endMs;
+    while ((reconnectTimesMs[this.#reconnectCount] ?? Infinity) <= atMs) {
+      this.#reconnectCount += 1;
+      this.#reconnectsUntilMs = endMs;
+    }
+  }
+
+  /** Returns how long grace periods may have delayed an expiry that was due at `dueMs`. */
+  maxDelayMs(dueMs: number): number {
+    const { peakCount } = this.#clients;
+    return Math.max(
+      0,
+      Math.min(this.#untilMs - dueMs, maxGraceDelayMs(peakCount, 'election')),
+      Math.min(this.#reconnectsUntilMs - dueMs, maxGraceDelayMs(peakCount, 'reconnects')),
+    );
+  }
 }
 
 /** Adds up the fault-free time, in milliseconds, in which the log shows that a leader was able to commit. */

@@ -10,7 +10,7 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { checkByteLimits, type LimitRejections } from '../../invariants/service/byte-limits.ts';
 import { checkKeyExpiry, KEY_EXPIRES_ON_TIME } from '../../invariants/service/key-expiry.ts';
 import type { LeaseExpiryStats, ProposedEntry } from '../../invariants/service/lease-expiry.ts';
-import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
+import { checkLeaseExpiry, type ObservedClients } from '../../invariants/service/lease-expiry.ts';
 import type { LockChecker } from '../../invariants/service/locks.ts';
 import type { ReplicaState } from '../../invariants/service/replicas.ts';
 import { checkReplicas } from '../../invariants/service/replicas.ts';
@@ -38,6 +38,7 @@ export interface RunRecord {
   readonly nodes: readonly SimulatedNode[];
   /** The periods without faults and without after-effects of earlier faults. */
   readonly faultFree: readonly FaultFreePeriod[];
+  readonly clients: ObservedClients;
   readonly watchers: readonly WatchHistory[];
   /** False if the cluster has not recovered from its faults, so that watchers may still lack changes. */
   readonly hasRecovered: boolean;
@@ -61,7 +62,7 @@ export interface FinalStats {
 /** Runs the final checks: limits, linearizability, replicas, watches, expiry. @throws InvariantViolation */
 export function runFinalChecks(
   plan: RunPlan,
-  { history, committed, nodes, faultFree, watchers, hasRecovered }: RunRecord,
+  { history, committed, nodes, faultFree, clients, watchers, hasRecovered }: RunRecord,
   nowMs: number,
 ): FinalStats {
   const entries = committed.map(({ entry, ...times }): ProposedEntry => {
@@ -88,7 +89,8 @@ export function runFinalChecks(
   const faultFreeMs = (fromMs: number, toMs: number): number =>
     faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0);
   if (plan.hasExpiringKeys) checkKeyExpiry(entries, stateLimits, faultFreeMs);
-  const leases = checkLeaseExpiry(entries, faultFreeMs, (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
+  const behindMs = (fromMs: number, toMs: number): number => maxClockLossMs(plan, fromMs, toMs);
+  const leases = checkLeaseExpiry(entries, faultFreeMs, behindMs, clients);
   return { leases, limitEvents: counts };
 }
 

@@ -14,6 +14,7 @@ import {
   RENEWED_TTL_MS,
 } from '../../invariants/service/impaired-leases.ts';
 import type { RandomSource } from '../../kernel/random.ts';
+import { peakGraceDelayMs } from '../../node/observed-clients.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LeaseProber, REGISTERED_KEY } from '../../workload/lease-prober.ts';
 import { Prober } from '../../workload/prober.ts';
@@ -225,6 +226,7 @@ export class ImpairmentAudit {
         maxElectionTimeoutMs: this.#maxElectionTimeoutMs,
       },
       nowMs,
+      peakGraceDelayMs(this.#cluster),
     );
   }
 

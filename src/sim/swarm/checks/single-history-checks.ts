@@ -114,7 +114,7 @@ export class SingleHistoryChecks {
    * @throws InvariantViolation
    */
   finishAndRunFinalChecks(
-    state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>,
+    state: Pick<RunRecord, 'nodes' | 'clients' | 'watchers' | 'hasRecovered'>,
     nowMs: number,
   ): FinalStats {
     if (this.#tolerance.type === 'over') return this.#tolerance.stats;

@@ -88,3 +88,26 @@ test('an expiry proposed in an earlier term is ignored, and a revoked lease does
   const revoked = logOf([0, 1, GRANT], ...marks(0, 3_000), [3_050, 1, { type: 'leaseRevoke', id: LEASE }]);
   expect(checkLeaseExpiry(revoked, allCalm, soundClocks).ended).toBe(0);
 });
+
+test.each([
+  ['an election', 0, [], 2_200],
+  ['an election whose grace period has ended', 10_000, [], 1_000],
+  ['a reconnect', 10_000, [10_000], 7_060],
+  ['repeated reconnects', 10_000, [10_000, 15_000], 9_200],
+  ['a reconnect whose grace period has ended', 10_000, [1_000], 1_000],
+])(
+  'the lateness of a lease is bounded with 20 clients after %s',
+  (_, grantMs, reconnectTimesMs, maxLateMs) => {
+    const check = (lateMs: number) => () => {
+      const endMs = grantMs + TTL_MS + lateMs;
+      const log = logOf([0, 1, MARK], ...marks(0, grantMs), [grantMs, 1, GRANT], ...marks(grantMs, endMs), [
+        endMs,
+        1,
+        expiry(1),
+      ]);
+      checkLeaseExpiry(log, allCalm, soundClocks, { peakCount: 20, reconnectTimesMs });
+    };
+    expect(check(maxLateMs)).not.toThrow();
+    expect(check(maxLateMs + 1)).toThrow('a lease expires on time');
+  },
+);
