@@ -329,6 +329,7 @@ export const REGRESSIONS: readonly Regression[] = [
       [7, 'fleet', 'false reconnects kept the lease of a dead client from expiring'],
       [1, 'expensive-requests', 'range comparisons blocked all other clients for seconds'],
       [6, 'expensive-requests', 'almost every put waited for a whole transaction of another client'],
+      [6, 'faulty-minority', 'every lost peer link started a grace period, which kept dead leases'],
     ] as const
   ).map(([seed, kind, found]): Regression => ({ seed, minutes: 0.5, load: 'light', kinds: [kind], found })),
 ];

@@ -32,6 +32,7 @@ const EDGES = [
   ...jobs(4_401, 4, { minutes: 0.5, load: 'light', kinds: ['queue'] }),
   ...jobs(4_601, 1, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] }),
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
+  ...jobs(11, 1, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
@@ -52,6 +53,8 @@ const IMPAIRED = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['impaired-nod
 const RANGES = jobs(4_501, 4, { minutes: 0.5, load: 'light', kinds: ['range-transactions'] });
 /** Fleets through failovers, and expensive transactions. */
 const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] });
+/** Lasting faults of a minority. */
+const MINORITY = jobs(2, 4, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -150,6 +153,23 @@ test('fleets reach consecutive grace periods, and expensive transactions are eva
     'false reconnects',
     'leases overdue through several grace periods',
     'expensive transactions evaluated',
+  ];
+  expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+});
+
+test('runs with a faulty minority cover every fleet size, non-voters and a load balancer', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...MINORITY)) tally.add(result);
+  const expected = [
+    'faulty minorities with 5 clients and 5 leases',
+    'faulty minorities with 50 clients and 50 leases',
+    'faulty minorities with 50 clients and 2000 leases',
+    'faulty minorities with 500 clients and 500 leases',
+    'faulty learners',
+    'faulty replicas',
+    'failovers of a load balancer',
+    'sessions expired with a faulty minority',
+    'jobs redelivered with a faulty minority',
   ];
   expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
 });

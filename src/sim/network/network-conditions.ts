@@ -12,6 +12,7 @@
  * - Distance: the link joins two zones, and adds a fixed latency for the whole run.
  * - Delay: each frame has a random latency within a range, usually near the minimum.
  * - Packet loss: TCP must retransmit a percentage of frames, which delays them and all later frames.
+ * - Lossy host: the same for all links of one host, where retransmissions can be lost too.
  * - Lost responses: a percentage of frames from nodes to clients are dropped while the connection stays open.
  * - Late copies: a percentage of client writes arrive a second time, after they were answered.
  * - Message faults: Raft messages are dropped, duplicated, delayed or replayed although their frame arrives.
@@ -83,6 +84,8 @@ export class NetworkConditions {
   #narrow: ReadonlyMap<string, number> = new Map();
   readonly #watchers: (() => void)[] = [];
   #linkQuality: LinkQuality = HEALTHY_LINKS;
+  /** The percentage of packets that are lost on the way to or from each host. Must be below 100. */
+  readonly lossPercentByHost = new Map<HostName, number>();
   responsesLostPercent = 0;
   lateCopies: DuplicateRate | null = null;
 
@@ -156,6 +159,7 @@ export class NetworkConditions {
       minDelayMs +
       delaySpreadMs * share +
       lost +
+      this.#hostLossDelayMs(from, to, draws) +
       (this.#distancesMs.size === 0 ? 0 : (this.#distancesMs.get(linkKey(from, to)) ?? 0)) +
       this.#extraLatencyMs(from, to, nowMs) +
       this.#remainingStallMs(from, to, nowMs)
@@ -175,6 +179,16 @@ export class NetworkConditions {
       streams.set(to, stream);
     }
     return stream;
+  }
+
+  /** Draws the time until a packet gets through. TCP doubles its timeout with each retransmission. */
+  #hostLossDelayMs(from: HostName, to: HostName, draws: RandomStream): number {
+    if (this.lossPercentByHost.size === 0) return 0;
+    const percent = this.lossPercentByHost.get(from) ?? this.lossPercentByHost.get(to);
+    if (percent === undefined) return 0;
+    let lossCount = 0;
+    while (draws.chance(percent)) lossCount += 1;
+    return RETRANSMIT_MS * (2 ** lossCount - 1);
   }
 
   #extraLatencyMs(from: HostName, to: HostName, nowMs: number): number {

@@ -18,8 +18,8 @@ export interface ScenarioPlan {
   readonly seed: number;
   readonly tuning: NodeTuning;
   readonly linkQuality: LinkQuality;
-  /** Returns the settings of a cluster of this size. */
-  readonly settingsOf: (size: number) => readonly NodeSettings[];
+  /** Returns the settings of a cluster of this size, followed by those of nodes that may join it. */
+  readonly settingsOf: (size: number, spares?: number) => readonly NodeSettings[];
   readonly note: ((line: string) => void) | undefined;
 }
 

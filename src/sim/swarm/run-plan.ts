@@ -8,6 +8,7 @@ import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { ExpensiveRun } from './progress/expensive-run.ts';
 import { FleetRun } from './progress/fleet-run.ts';
+import { MinorityRun } from './progress/minority-run.ts';
 import { QueueRun } from './queue/queue-run.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
@@ -21,6 +22,7 @@ const SCENARIOS = [
   ['range transactions', TransactRun],
   ['fleet', FleetRun],
   ['expensive requests', ExpensiveRun],
+  ['faulty minority', MinorityRun],
 ] as const;
 
 /**
@@ -43,7 +45,7 @@ export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<
       seed: plan.seed,
       tuning: { ...plan, ...NO_HEAVY_LOAD },
       linkQuality: plan.linkQuality,
-      settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0, zoning: null }),
+      settingsOf: (size, spares = 0) => nodeSettingsOf({ ...plan, size, spares, zoning: null }),
       note: options.note,
     });
     const stats = await failOnUnhandledRejection(run.kernel, () => run.run());

@@ -34,10 +34,10 @@ export abstract class OperatorScenario extends ScenarioRun {
     this.operator = new ClientRuntime(driver, this.kernel);
   }
 
-  protected async found(): Promise<void> {
-    for (const node of this.nodes) node.start();
-    this.nodes[0]?.init({ minUptimeMs: 0 });
-    await this.settle();
+  protected async found(members = this.nodes): Promise<void> {
+    for (const node of members) node.start();
+    members[0]?.init({ minUptimeMs: 0 });
+    await this.settle(members);
   }
 
   protected async injectFault(kind: 'crash' | 'cut' | 'sleep' | 'empty'): Promise<void> {
@@ -67,8 +67,8 @@ export abstract class OperatorScenario extends ScenarioRun {
     );
   }
 
-  protected async settle(): Promise<void> {
-    await this.until(() => this.nodes.every(hasVote) && this.nodes.some(({ isLeader }) => isLeader));
+  protected async settle(members = this.nodes): Promise<void> {
+    await this.until(() => members.every(hasVote) && members.some(({ isLeader }) => isLeader));
   }
 
   protected async until(

@@ -7,7 +7,7 @@ function violates(kind, invariant, firstSeed) {
 }
 
 /**
- * Mutants with which a client or a series of failovers holds up the others (src/sim/swarm/progress).
+ * Mutants with which a client, failovers or a faulty minority hold up the others (src/sim/swarm/progress).
  * @type {readonly import('./mutant.mjs').Mutant[]}
  */
 export const PROGRESS = [
@@ -15,9 +15,9 @@ export const PROGRESS = [
     name: 'progress-grace-without-maximum',
     effect: 'The lock of a dead client is never released while leadership keeps moving.',
     file: 'src/server/loop/leader/fleet-grace.ts',
-    find: '? MAX_OVERDUE_MS : 0',
+    find: '? overdueMsDuring(this.#period) : 0',
     replace: '? Infinity : 0',
-    detector: violates('fleet', 'an abandoned lease expires in bounded real time', 4),
+    detector: violates('fleet', 'an abandoned lease expires in bounded real time', 5),
   },
   {
     name: 'progress-grace-delays-keys',
@@ -27,6 +27,14 @@ export const PROGRESS = [
     replace:
       'this.#checkedTimeMs - grace.allowedOverdueMs(this.#checkedTimeMs) < machine.earliestKeyDeadlineMs',
     detector: violates('fleet', 'a key expires in bounded real time', 4),
+  },
+  {
+    name: 'progress-follower-loss-starts-grace',
+    effect: 'A flapping follower keeps the lock of a dead client for up to two minutes.',
+    file: 'src/server/loop/node-loop.ts',
+    find: 'this.#grace.onPeerLost(this.#raft.clusterTimeMs, now);',
+    replace: 'this.#grace.onElected(now);',
+    detector: violates('faulty-minority', 'a faulty minority delays no expiry by more than seconds', 6),
   },
   {
     name: 'progress-compared-keys-unlimited',

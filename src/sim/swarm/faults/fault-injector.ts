@@ -227,6 +227,7 @@ export class SimulatedFaultInjector {
       case 'range transactions':
       case 'fleet':
       case 'expensive requests':
+      case 'faulty minority':
       case 'impaired nodes':
         return true;
     }

@@ -45,6 +45,8 @@ export type FaultSpec =
   | { readonly kind: 'fleet' }
   /** Transactions with many range comparisons, in a run of their own (sim/swarm/progress). */
   | { readonly kind: 'expensive requests' }
+  /** Lasting faults of a minority under one leader, in a run of their own (sim/swarm/progress). */
+  | { readonly kind: 'faulty minority' }
   /**
    * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults
    * (generate-impairments.ts).
@@ -344,5 +346,6 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'range transactions',
   'fleet',
   'expensive requests',
+  'faulty minority',
   'impaired nodes',
 ];

@@ -23,6 +23,7 @@ const PERCENT_OF = [
   ['range transactions', 20],
   ['fleet', 15],
   ['expensive requests', 15],
+  ['faulty minority', 15],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -73,7 +74,8 @@ export function generateLifecycleFaults(
       kind === 'queue' ||
       kind === 'range transactions' ||
       kind === 'fleet' ||
-      kind === 'expensive requests'
+      kind === 'expensive requests' ||
+      kind === 'faulty minority'
     ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }

@@ -111,6 +111,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'range transactions':
     case 'fleet':
     case 'expensive requests':
+    case 'faulty minority':
     case 'impaired nodes':
       return [];
   }

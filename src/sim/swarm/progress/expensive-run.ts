@@ -42,12 +42,15 @@ const MAX_LATENESS_UNDER_LOAD_MS = 2_000;
 
 export class ExpensiveRun extends ProgressScenario {
   protected override readonly probeAfterMs = 1_000;
-  protected override maxLeaseLatenessMs = MAX_LATENESS_UNDER_LOAD_MS;
   protected override maxKeyLatenessMs = MAX_LATENESS_UNDER_LOAD_MS;
 
   constructor(plan: ScenarioPlan) {
     const tuning = { ...plan.tuning, turnMs: TURN_MS, runtimeTuning: { budgets: BUDGETS } };
     super({ ...plan, tuning }, 'expensive requests', LIMITS);
+  }
+
+  protected override maxLeaseLatenessMs(): number {
+    return MAX_LATENESS_UNDER_LOAD_MS;
   }
 
   protected override async play(): Promise<void> {

@@ -3,16 +3,15 @@
  * start one grace period after another (server/loop/leader/fleet-grace.ts).
  */
 import { invariant } from '../../../base/assert.ts';
-import { Db } from '../../../client/db.ts';
 import { MAX_GRACE_MS, MAX_OVERDUE_MS } from '../../../server/loop/leader/fleet-grace.ts';
-import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
 import { encodeClientMessages } from '../../../wire/messages/client-codec.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL } from '../../../wire/versions.ts';
-import { RENEWED_TTL_MS } from '../../invariants/service/impaired-leases.ts';
+import { gracePeriodMs } from '../../invariants/service/grace-bounds.ts';
 import { MAX_LATENESS_MS } from '../../invariants/service/lease-expiry.ts';
 import type { SimulatedSocket } from '../../network/simulated-socket.ts';
+import { observeClients, peakGraceDelayMs } from '../../node/observed-clients.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { ClientHost } from '../../workload/recording/simulated-client.ts';
@@ -40,6 +39,8 @@ const DISRUPTED_MS = MAX_OVERDUE_MS + 10_000;
 const TRANSFER_MS = 100;
 /** A stopping node waits up to 3 s for its clients. */
 const STOP_MS = 3_500;
+/** The longest backoff of a client without a connection. */
+const REDIAL_MS = 1_000;
 const FALSE_RECONNECT_INTERVAL_MS = 700;
 /** A node closes a connection that is idle for 30 s. */
 const PING_INTERVAL_MS = 25_000;
@@ -49,6 +50,7 @@ const IDLE_SESSION_TTL_MS = 600_000;
 
 export class FleetRun extends ProgressScenario {
   protected override readonly probeAfterMs = 8_000;
+  #hasGraceEnded = false;
 
   constructor(plan: ScenarioPlan) {
     const settingsOf: ScenarioPlan['settingsOf'] = (size) =>
@@ -65,7 +67,6 @@ export class FleetRun extends ProgressScenario {
     await this.found();
     const { clientCount, idleSessionCount } = this.draws.pick(FLEETS);
     await this.#openIdleSessions(idleSessionCount);
-    this.maxLeaseLatenessMs = MAX_OVERDUE_MS + MAX_LATENESS_MS;
     this.startChecks(this.#registerFleet(clientCount));
     const untilMs = this.steadyMs + DISRUPTED_MS;
     const mix = this.draws.pick(MIXES);
@@ -73,10 +74,14 @@ export class FleetRun extends ProgressScenario {
     if (mix.length === 0 || this.draws.chance(30)) disruptions.push(this.#keepReconnecting(untilMs));
     await Promise.all(disruptions);
     // Once the last grace period has ended, the ordinary bound applies again.
-    await this.operator.pause(MAX_GRACE_MS);
-    this.maxLeaseLatenessMs = MAX_LATENESS_MS;
+    await this.operator.pause(REDIAL_MS + gracePeriodMs(observeClients(this).peakCount));
+    this.#hasGraceEnded = true;
     await this.operator.pause(MAX_LATENESS_MS);
     if (this.peakLeaseLatenessMs >= MAX_GRACE_MS) this.count('leases overdue through several grace periods');
+  }
+
+  protected override maxLeaseLatenessMs(): number {
+    return MAX_LATENESS_MS + (this.#hasGraceEnded ? 0 : peakGraceDelayMs(this));
   }
 
   async #openIdleSessions(length: number): Promise<void> {
@@ -91,16 +96,7 @@ export class FleetRun extends ProgressScenario {
   /** Starts the clients, and returns their keys. */
   #registerFleet(length: number): readonly string[] {
     const hosts = Array.from({ length }, (_, i) => `f${i + 1}`);
-    for (const host of hosts) {
-      const onError = (error: Error): void => this.note(() => `${host} reports: ${error.message}`);
-      new Db(this.connect(host), DEFAULT_TIMEOUT_MS, host)
-        .keepRegistered(host, 'alive', {
-          ttlMs: RENEWED_TTL_MS,
-          signal: new AbortController().signal,
-          onError,
-        })
-        .catch(this.kernel.fail);
-    }
+    for (const host of hosts) this.register(host, this.connect(host), [host]);
     return hosts;
   }
 

@@ -1,24 +1,28 @@
 /**
- * The checks of the runs in which a client or a series of failovers tries to hold up the other clients:
+ * The checks of the runs in which a client, failovers or a faulty minority could hold up the other clients:
  *
  * - An abandoned lease and a key with a TTL expire within a bound.
- * - Every node keeps completing a write and a linearizable read of another principal.
+ * - Every healthy node keeps completing a write and a linearizable read of another principal.
  * - The key of a lease that is being renewed is never deleted.
  *
  * The bounds are in *steady time*: the simulator's time, without a fixed allowance for each outage that the
  * run injects. Neither cluster time nor commit latency affects it, so a node that stops its clock or applies
  * entries slowly gains no time, as it would in invariants/service/lease-expiry.ts and key-expiry.ts.
  */
+
+import { Db } from '../../../client/db.ts';
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { Availability } from '../../invariants/service/availability.ts';
-import { ABANDONED_TTL_MS } from '../../invariants/service/impaired-leases.ts';
+import { ABANDONED_TTL_MS, RENEWED_TTL_MS } from '../../invariants/service/impaired-leases.ts';
 import { MAX_LATENESS_MS } from '../../invariants/service/lease-expiry.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LeaseProber, REGISTERED_KEY } from '../../workload/lease-prober.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { Prober } from '../../workload/prober.ts';
@@ -26,7 +30,7 @@ import type { HistorySink } from '../../workload/recording/call-recorder.ts';
 import { ClientHost, simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { bytes, getQuery } from '../../workload/requests/keys.ts';
 
-// Guarantees: LEASE-3
+// Guarantees: LEASE-3, LEASE-4
 const LEASE_EXPIRES = 'an abandoned lease expires in bounded real time';
 // Guarantees: TTL-3
 const KEY_EXPIRES = 'a key expires in bounded real time';
@@ -46,9 +50,9 @@ const SNAPSHOT_LOG_BYTES = 100_000;
 export abstract class ProgressScenario extends OperatorScenario {
   /** The time from a node's last response to its next probe. */
   protected abstract readonly probeAfterMs: number;
-  /** How long after its TTL an abandoned lease may still exist, in steady time. */
-  protected maxLeaseLatenessMs = MAX_LATENESS_MS;
-  /** The same for a key with a TTL. */
+  /** The name of the invariant that `maxLeaseLatenessMs` belongs to. */
+  protected readonly leaseInvariant: string = LEASE_EXPIRES;
+  /** How long after its TTL a key may still exist, in steady time. */
   protected maxKeyLatenessMs = MAX_LATENESS_MS;
   /** The highest lateness that an abandoned lease has reached. */
   protected peakLeaseLatenessMs = 0;
@@ -64,6 +68,9 @@ export abstract class ProgressScenario extends OperatorScenario {
       plan.settingsOf(size).map((settings) => ({ ...settings, snapshotLogBytes: SNAPSHOT_LOG_BYTES }));
     super({ ...plan, settingsOf }, name, stateLimits);
   }
+
+  /** Returns how long after its TTL an abandoned lease may still exist, in steady time. */
+  protected abstract maxLeaseLatenessMs(): number;
 
   protected override counts() {
     const situations = Object.fromEntries(this.#situations);
@@ -97,8 +104,17 @@ export abstract class ProgressScenario extends OperatorScenario {
     return simulatedDriver(new ClientHost(host, this.kernel), this, draws, reach);
   }
 
+  /** Keeps each key registered on a lease of its own until the run ends. */
+  protected register(host: string, driver: EngineDriver, keys: readonly string[]): void {
+    const db = new Db(driver, DEFAULT_TIMEOUT_MS, host);
+    const onError = (error: Error): void => this.note(() => `${host} reports: ${error.message}`);
+    for (const key of keys) {
+      db.keepRegistered(key, 'alive', { ttlMs: RENEWED_TTL_MS, onError }).catch(this.kernel.fail);
+    }
+  }
+
   /** Starts the checks, which last until the run ends. `registeredKeys` must never be deleted. */
-  protected startChecks(registeredKeys: readonly string[] = []): void {
+  protected startChecks(registeredKeys: readonly string[] = [], healthyNodes = this.nodes): void {
     const recording: HistorySink = {
       kernel: this.kernel,
       record: () => {},
@@ -108,7 +124,7 @@ export abstract class ProgressScenario extends OperatorScenario {
       fail: this.kernel.fail,
     };
     const checks = [
-      this.#checkService(recording),
+      this.#checkService(recording, healthyNodes),
       this.#checkLeaseExpiry(recording),
       this.#checkRegistrations([REGISTERED_KEY, ...registeredKeys]),
     ];
@@ -117,13 +133,13 @@ export abstract class ProgressScenario extends OperatorScenario {
     Promise.all(checks).catch(this.kernel.fail);
   }
 
-  async #checkService(recording: HistorySink): Promise<void> {
+  async #checkService(recording: HistorySink, nodes: readonly SimulatedNode[]): Promise<void> {
     const service = new Availability(this.probeAfterMs + SERVED_WITHIN_MS, {
       invariant: OTHERS_ARE_SERVED,
       probeAfterMs: this.probeAfterMs,
     });
     const probers = new Map(
-      this.nodes.map(({ id, settings }) => {
+      nodes.map(({ id, settings }) => {
         const node = { id, endpoints: [formatEndpoint(settings.clientListen)] };
         return [id, new Prober({ node, world: this, random: this.random, recording })];
       }),
@@ -145,9 +161,9 @@ export abstract class ProgressScenario extends OperatorScenario {
       await this.operator.pause(CHECK_INTERVAL_MS);
       if (leases.abandoned === null) continue;
       const query = { type: 'leaseInspect', id: leases.abandoned.id, after: null } as const;
-      const lateMs = await this.#awaitExpiry(
-        LEASE_EXPIRES,
-        () => this.maxLeaseLatenessMs,
+      const lateMs = await this.awaitExpiry(
+        this.leaseInvariant,
+        () => this.maxLeaseLatenessMs(),
         (machine) => machine.query(query, PAGE).lease !== null,
       );
       this.peakLeaseLatenessMs = Math.max(this.peakLeaseLatenessMs, lateMs);
@@ -162,7 +178,7 @@ export abstract class ProgressScenario extends OperatorScenario {
     while (!this.isOver) {
       await this.operator.pause(CHECK_INTERVAL_MS);
       if ((await this.operator.sendUnrecorded({ kind: 'write', operation })) === null) continue;
-      await this.#awaitExpiry(
+      await this.awaitExpiry(
         KEY_EXPIRES,
         () => this.maxKeyLatenessMs,
         (machine) => createRevisionOf(machine, EXPIRING_KEY) !== undefined,
@@ -170,8 +186,8 @@ export abstract class ProgressScenario extends OperatorScenario {
     }
   }
 
-  /** Waits for the expiry of a lease or key that was just created, and returns its lateness. */
-  async #awaitExpiry(
+  /** Waits for the expiry of a lease, session or key that was just created, and returns its lateness. */
+  protected async awaitExpiry(
     invariant: string,
     maxLatenessMs: () => number,
     exists: (machine: StateMachine) => boolean,

@@ -19,6 +19,12 @@ export interface ClientContext {
   readonly network: Network;
 }
 
+/** The SDK only dials, so a load balancer can take the place of the network. */
+interface DriverContext {
+  readonly kernel: Kernel;
+  readonly network: Pick<Network, 'dial'>;
+}
+
 export interface SimulatedClientSettings {
   readonly seeds: readonly string[];
   readonly discover: boolean;
@@ -73,7 +79,7 @@ export class ClientHost implements HostProcess {
 
 export function simulatedDriver(
   machine: ClientHost,
-  world: ClientContext,
+  world: DriverContext,
   random: RandomStream,
   { seeds, discover, sessions, sessionTtlMs, cluster }: SimulatedClientSettings,
 ): EngineDriver {
@@ -90,7 +96,7 @@ export function simulatedDriver(
 
 function simulatedPlatform(
   machine: ClientHost,
-  { kernel, network }: ClientContext,
+  { kernel, network }: DriverContext,
   random: RandomStream,
 ): Platform {
   return {
