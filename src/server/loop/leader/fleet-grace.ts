@@ -116,7 +116,8 @@ export class FleetGrace {
     if (clusterTimeMs < this.#period.untilMs && connectionCount <= this.#period.peakConnectionCount) return;
     const period = this.#startOrExtendPeriod(clusterTimeMs, GRACE_PER_RECONNECT_MS);
     period.peakConnectionCount = connectionCount;
-    period.reconnectCount += 1;
+    // A takeover resets the peak, so the same clients may be reconnecting for a second time.
+    if (period.reconnectCount < connectionCount) period.reconnectCount += 1;
   }
 
   #startOrExtendPeriod(clusterTimeMs: Millis, maxExtensionMs: Millis): GracePeriod {

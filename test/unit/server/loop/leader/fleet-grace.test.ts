@@ -126,13 +126,13 @@ describe('while a follower keeps crashing', () => {
   });
 });
 
-describe('after 200 clients have reconnected', () => {
-  function leaderWithReturnedFleet(): Leader {
-    const leader = new Leader({ clients: 0 });
-    for (let count = 0; count < 200; count += 1) leader.open('app', { isReconnecting: true });
-    return leader;
-  }
+function leaderWithReturnedFleet(): Leader {
+  const leader = new Leader({ clients: 0 });
+  for (let count = 0; count < 200; count += 1) leader.open('app', { isReconnecting: true });
+  return leader;
+}
 
+describe('after 200 clients have reconnected', () => {
   // Guarantees: LEASE-4
   test('an overdue lease is reported, and can be renewed', () => {
     const leader = leaderWithReturnedFleet();
@@ -160,12 +160,12 @@ describe('after 200 clients have reconnected', () => {
   });
 });
 
-describe('a new leader', () => {
-  function takeOver(grace: FleetGrace, timeMs: number): void {
-    grace.onElected(timeMs);
-    grace.completeTakeover(timeMs);
-  }
+function takeOver(grace: FleetGrace, timeMs: number): void {
+  grace.onElected(timeMs);
+  grace.completeTakeover(timeMs);
+}
 
+describe('a new leader', () => {
   // Guarantees: LEASE-4
   test.each([
     [5, 300, 7_015],
@@ -199,6 +199,16 @@ describe('a new leader', () => {
       grace.onClientReconnected(crashCount, timeMs, timeMs);
       if (timeMs >= 20_000) expect(grace.allowedOverdueMs(timeMs)).toBeLessThan(7_500);
     }
+  });
+
+  // Guarantees: LEASE-4
+  test('counts clients only once if they reconnect after each of 20 takeovers', () => {
+    const grace = new FleetGrace(() => 50, 0);
+    for (let timeMs = 0; timeMs < 100_000; timeMs += 5_000) {
+      takeOver(grace, timeMs);
+      for (let count = 1; count <= 50; count += 1) grace.onClientReconnected(count, timeMs, timeMs);
+    }
+    expect(grace.allowedOverdueMs(100_000)).toBe(10_000);
   });
 
   test('waits for hung dials if clients have reconnected while it was a follower', () => {
