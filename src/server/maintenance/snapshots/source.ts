@@ -139,7 +139,11 @@ export class SnapshotSource {
     );
     if (manifest !== null) {
       const transfer = { peer, manifest, waiting: [], isSending: false, hasAll: false, chunk: null };
-      this.#transfers.set(peer, { ...transfer, logBytesAtStart: appliedBytes(), requestedAt: clock.now() });
+      // A resumed download keeps its byte count, or a peer that keeps reconnecting would never reach the limit.
+      const previous = this.#transfers.get(peer);
+      const logBytesAtStart =
+        previous?.manifest.id === manifest.id ? previous.logBytesAtStart : appliedBytes();
+      this.#transfers.set(peer, { ...transfer, logBytesAtStart, requestedAt: clock.now() });
     }
     send(peer, { type: 'snapshot', manifest });
   }

@@ -318,6 +318,21 @@ describe('a snapshot that is being sent', () => {
   });
 });
 
+test('a follower that keeps resuming its download pins the log only up to the byte limit', async () => {
+  const pair = await leaderAndEmptyFollower();
+  const { leader } = pair;
+  const partialIds = leader.made.map(({ id }) => id);
+  const compactedThrough = [];
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds, minIndex: 0 }]);
+    leader.logBytes += 400 * 2 ** 20;
+    await renewTwice(pair);
+    compactedThrough.push(leader.compacted.at(-1));
+    leader.snapshots.peerDown(nodeId('n2'));
+  }
+  expect(compactedThrough).toEqual([20, 20, leader.made.at(-2)?.last.index]);
+});
+
 /** Returns a leader whose follower received the snapshot at index 20 ten minutes and two snapshots ago. */
 async function slowInstall(): Promise<Pair> {
   const pair = await leaderAndEmptyFollower();
