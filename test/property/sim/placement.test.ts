@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 
 import { parsePlacement } from '../../../src/server/cluster/placement/check-placement.ts';
 import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { nodeNameOf } from '../../../src/wire/names/member-id.ts';
 import { allLinks } from '../../support/connectivity.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
@@ -35,6 +36,16 @@ class PlacedCluster extends LinkedCluster {
     return this.leadership === null ? null : (this.node(this.leadership.leader).settings.zone ?? null);
   }
 
+  get voters(): readonly string[] {
+    return this.leaders[0]?.running?.runtime?.raft.membership.voters.map(nodeNameOf) ?? expect.unreachable();
+  }
+
+  get votingFollower(): SimulatedNode {
+    return (
+      this.nodes.find(({ id, isLeader }) => !isLeader && this.voters.includes(id)) ?? expect.unreachable()
+    );
+  }
+
   override observe(seen: Observation): void {
     super.observe(seen);
     if (seen.type !== 'turned' || seen.status.role !== 'leader' || seen.status.transferTarget === null) {
@@ -46,6 +57,32 @@ class PlacedCluster extends LinkedCluster {
   heal(): void {
     this.setLinks(allLinks(this.ids));
   }
+
+  async interrupt(
+    node: SimulatedNode,
+    fault: 'crashes' | 'stalls' | 'is partitioned',
+    forMs: number,
+  ): Promise<void> {
+    switch (fault) {
+      case 'crashes':
+        node.crash('kill');
+        await this.run(forMs);
+        return node.start();
+      case 'stalls':
+        node.pause(forMs);
+        return await this.run(forMs);
+      case 'is partitioned':
+        await this.isolateFor([node.id], forMs);
+        return this.heal();
+    }
+  }
+}
+
+/** Starts three voters, and a spare that has been connected for long enough to get a vote. */
+async function startWithSpare(): Promise<PlacedCluster> {
+  const cluster = await PlacedCluster.start('aaaa', 'a=3', 'a');
+  await cluster.run(10_000);
+  return cluster;
 }
 
 // Guarantees: MEMBER-9
@@ -83,6 +120,32 @@ test('a new leader offers nothing to a preferred voter that is connected but can
   leader?.crash('kill');
   await cluster.run(3_000);
   expect([cluster.leaderZone, ...cluster.transfers.values()]).toEqual(['b']);
+});
+
+test.for(['crashes', 'stalls', 'is partitioned'] as const)(
+  'a spare replaces a voter that %s for 2 s in every 5',
+  async (fault) => {
+    const cluster = await startWithSpare();
+    const voter = cluster.votingFollower;
+    for (let count = 0; count < 4; count += 1) {
+      await cluster.interrupt(voter, fault, 2_000);
+      await cluster.run(3_000);
+    }
+    expect(cluster.voters).toEqual(cluster.ids.filter((id) => id !== voter.id));
+  },
+);
+
+test.each([
+  { what: 'are more than 10 s apart', downMs: 4_000, upMs: 11_000 },
+  { what: 'add up to less than replace-after', downMs: 2_000, upMs: 5_000 },
+])('a voter keeps its vote if its outages $what', async ({ downMs, upMs }) => {
+  const cluster = await startWithSpare();
+  const { voters, votingFollower } = cluster;
+  for (let count = 0; count < 2; count += 1) {
+    await cluster.interrupt(votingFollower, 'crashes', downMs);
+    await cluster.run(upMs);
+  }
+  expect(cluster.voters).toEqual(voters);
 });
 
 test('a stopping leader chooses a successor in the most preferred zone', async () => {

@@ -38,6 +38,16 @@ interface PeerRecord {
   readonly isJoining: boolean;
   troubleAt: Millis;
   failedAt: readonly Millis[];
+  /** The latest period in which the peer did not respond to this leader; null until the first. */
+  outage: Outage | null;
+}
+
+interface Outage {
+  readonly since: Millis;
+  /** When the leader last found the peer unresponsive. */
+  readonly until: Millis;
+  /** The total length of the earlier outages since the peer last responded for `MIN_STABLE_MS`. */
+  readonly earlierMs: Millis;
 }
 
 interface KnownLeader {
@@ -87,6 +97,21 @@ export class PeerStability {
   recordTrouble(id: MemberId, now: Millis): void {
     const peer = this.#recordOf(id, now);
     if (peer.connectedAt !== null) peer.troubleAt = now;
+  }
+
+  /** Records that the peer has not responded to this leader since `contactAt`. */
+  recordOutage(id: MemberId, contactAt: Millis, now: Millis): void {
+    const peer = this.#recordOf(id, now);
+    peer.outage = { since: contactAt, until: now, earlierMs: outageMsBefore(contactAt, peer.outage) };
+  }
+
+  /**
+   * Returns the time since `contactAt`. During an outage it adds the outages that closely preceded it, because a
+   * peer in a crash loop responds after each start, and would otherwise never be replaced.
+   */
+  unresponsiveMs(id: MemberId, contactAt: Millis, now: Millis): Millis {
+    const outage = this.#peers.get(id)?.outage;
+    return now - contactAt + (outage?.since === contactAt ? outage.earlierMs : 0);
   }
 
   recordFailure(id: MemberId, now: Millis): void {
@@ -139,6 +164,18 @@ export class PeerStability {
   }
 }
 
+function outageMsBefore(since: Millis, latest: Outage | null): Millis {
+  if (latest === null || since - latest.until >= MIN_STABLE_MS) return 0;
+  return latest.since === since ? latest.earlierMs : latest.earlierMs + latest.until - latest.since;
+}
+
 function newRecord(now: Millis, { isJoining }: Pick<PeerRecord, 'isJoining'>): PeerRecord {
-  return { connectedAt: null, graceUntil: now + MIN_STABLE_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
+  return {
+    connectedAt: null,
+    graceUntil: now + MIN_STABLE_MS,
+    isJoining,
+    troubleAt: ALWAYS,
+    failedAt: [],
+    outage: null,
+  };
 }

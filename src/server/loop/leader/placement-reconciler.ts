@@ -73,17 +73,17 @@ export class PlacementReconciler {
     const { raft, stability, transfers, explain } = this.#parts;
     this.#timer.runBy(now + CHECK_INTERVAL_MS);
     const status = raft.status();
-    const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
-    const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
-    this.#committed = status.commitIndex;
     // After a pause of this process, every peer seems to have been unresponsive.
     if (pausedMs === 0) {
       for (const peer of status.peers) {
-        if (transfers.isUnresponsive(peer, now) || peer.health.isDiskDegraded) {
-          stability.recordTrouble(peer.id, now);
-        }
+        const isUnresponsive = transfers.isUnresponsive(peer, now);
+        if (isUnresponsive) stability.recordOutage(peer.id, peer.contactAt, now);
+        if (isUnresponsive || peer.health.isDiskDegraded) stability.recordTrouble(peer.id, now);
       }
     }
+    const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
+    const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
+    this.#committed = status.commitIndex;
     if (!status.mayReconfigure) return;
     const next = nextMembership(status.membership, status.id, conditionOf);
     if (next === null) return transfers.transferToPreferredZone((id) => conditionOf(id).isCaughtUp, now);
@@ -94,10 +94,11 @@ export class PlacementReconciler {
   #conditionOf(peer: PeerStatus, { membership }: RaftStatus, now: Millis): MemberCondition {
     const { view, space, stability, transfers } = this.#parts;
     const { id, contactAt, progressAt } = peer;
+    const absentMs = Math.max(stability.unresponsiveMs(id, contactAt, now), now - progressAt);
     return {
       isConnected: view.linkIdOf(id) !== null,
       isCaughtUp: hasCaughtUp(peer, this.#committed),
-      isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
+      isAbsent: absentMs >= (membership.placement?.replaceAfterMs ?? Infinity),
       isFit:
         !transfers.isUnresponsive(peer, now) &&
         !space.membersUnderPressure.includes(id) &&
