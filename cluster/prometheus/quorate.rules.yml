@@ -185,6 +185,15 @@ groups:
           summary: "if a node of {{ $labels.job }} fails, utilization of the remaining nodes may reach {{ $value | humanizePercentage }}"
           runbook: docs/operate/troubleshoot.md#capacity-is-low
 
+      # An ordinary failover stays well below the threshold. Only the leader reports a delay, and the leader may change.
+      - alert: QuorateLeaseExpiryDelayed
+        expr: max by (job) (quorate_lease_overdue_seconds) > 30
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "a lease in {{ $labels.job }} is overdue by {{ $value | humanizeDuration }}: the locks of dead clients are not released"
+          runbook: docs/operate/troubleshoot.md#leases-expire-late
+
       - alert: QuorateDiskFilling
         expr: |
           quorate_disk_free_bytes < 2 * quorate_disk_reserve_bytes

@@ -589,6 +589,20 @@ tests:
           - { labels: '{alertname="QuorateBackupOverdue"}', value: 1 }
       - { expr: *firing, eval_time: 310m, exp_samples: [] }
 
+  - name: leases are slightly overdue in a rolling restart, then one is kept for two minutes across a leader change
+    interval: 1m
+    input_series:
+      - { series: 'quorate_lease_overdue_seconds{job="quorate",instance="n1"}', values: "15x5 0 50 0 0" }
+      - { series: 'quorate_lease_overdue_seconds{job="quorate",instance="n2"}', values: "0x5 0 0 110 0" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 5m, exp_samples: [] }
+      - { expr: *firing, eval_time: 7m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="QuorateLeaseExpiryDelayed"}', value: 1 }
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+
   - name: the last drill was a hundred days ago, then there is one
     interval: 1m
     input_series:

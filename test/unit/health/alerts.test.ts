@@ -36,6 +36,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   DiskSlow: ['disk-slow', 'disk-pauses', 'disk-stalled'],
   EventLoopLag: ['event-loop-lag', 'capacity-low'],
   CapacityLow: ['capacity-low'],
+  LeaseExpiryDelayed: ['expiry-delayed'],
   DiskFilling: ['disk-filling', 'disk-low'],
   SnapshotFailing: ['snapshot-failing'],
   MemoryHigh: ['memory-high', 'memory-pressure'],
