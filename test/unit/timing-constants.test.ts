@@ -55,6 +55,11 @@ test('an idle client pings before the node disconnects it', () => {
   expect(connections.IDLE_TIMEOUT_MS).toBeGreaterThan(sdk.MAX_PING_INTERVAL_MS);
 });
 
+test('a connection becomes stale only after a missed ping, and before the node closes it', () => {
+  expect(sdk.STALE_CONNECTION_MS).toBeGreaterThan(sdk.MAX_PING_INTERVAL_MS + sdk.DEAD_TIMEOUT_MS);
+  expect(sdk.STALE_CONNECTION_MS).toBeLessThan(connections.IDLE_TIMEOUT_MS);
+});
+
 test('an idle watch resumes within the default history retention', () => {
   expect(nodeDefaults.DEFAULT_HISTORY.softLimit.minAgeMs).toBeGreaterThan(watchOptions.MAX_PROGRESS_MS);
 });

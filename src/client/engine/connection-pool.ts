@@ -386,6 +386,8 @@ export class ConnectionPool {
 
   #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
     if (link.isDead(now) && !isInGrace) return this.drop(link.connection, pingTimeoutError(link, now), now);
+    // A stale connection is not closed at once, because responses may be waiting unread in its socket.
+    link.leaving ||= link.isStale(now);
     if (link.leaving && link.inFlight === 0) {
       this.drop(link.connection, new QuorateError('SHUTTING_DOWN', 'the node is stopping'), now);
     }

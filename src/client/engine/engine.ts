@@ -196,6 +196,16 @@ export class Engine {
     this.#connections.lost(connection, failure, now);
   }
 
+  /**
+   * Reports time that has passed for the cluster but not on the monotonic clock. No call times out because of
+   * it, so a forward jump of the wall clock at worst replaces the connections.
+   */
+  onHostSlept(sleptMs: Millis, now: Millis): void {
+    for (const endpoint of this.#connections.endpoints) endpoint.onHostSlept(sleptMs);
+    this.#requests.sessions?.onHostSlept(sleptMs);
+    this.#wakeAt = Math.min(this.#wakeAt, now);
+  }
+
   /** Closes a connection because its node sent something invalid. */
   drop(connection: ConnectionId, failure: QuorateError, now: Millis): void {
     this.#connections.drop(connection, failure, now);

@@ -10,7 +10,12 @@ import { SendQueues } from './queues/send-queues.ts';
 import { StaleRetryGuard } from './queues/stale-retry-guard.ts';
 import { scheduleResends } from './resends.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
-import { bypassesOverloadCheck, isWrite, type RequestPayload } from './rules/request-payload.ts';
+import {
+  bypassesOverloadCheck,
+  isRenewalRequest,
+  isWrite,
+  type RequestPayload,
+} from './rules/request-payload.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import {
   CLEANUP_TIMEOUT_MS,
@@ -141,8 +146,11 @@ export class RequestTracker {
     const inFlight = this.#open.inFlight(link, message.id);
     // Accept a late response to a read even if the read has since been resent to another node. If the
     // response was slow because it is large, waiting for the other node would take just as long again.
-    const request = inFlight ?? (message.type === 'readResponse' ? this.#open.get(message.id) : undefined);
+    // For a renewal, too, the first response counts.
+    const request = inFlight ?? this.#open.get(message.id);
     if (request === undefined) return true;
+    const mayBeLate = message.type === 'readResponse' || request.earlierLinks !== null;
+    if (inFlight === undefined && !mayBeLate) return true;
     if (!matchesRequest(request, message)) return false;
     const isConsistent = this.#history.admits(request, message, link.nodeId);
     if (!isConsistent) return true;
@@ -175,6 +183,7 @@ export class RequestTracker {
   }
 
   rejected(link: NodeConnection, failed: FailedMessage, now: Millis): void {
+    this.#open.get(failed.id)?.earlierLinks?.delete(link);
     const request = this.#open.inFlight(link, failed.id);
     if (request === undefined) return;
     const error = withoutStackTrace(() => errorFromFailedMessage(failed));
@@ -304,13 +313,19 @@ export class RequestTracker {
       if (request.phase.at !== 'inFlight') continue;
       const { link } = request.phase;
       const mayResend =
-        canResendToOtherNode(request, link, routes) && (request.skipsBudget || this.#budget.take(now));
+        canResendToOtherNode(request, link, routes, now) && (request.skipsBudget || this.#budget.take(now));
       if (!mayResend) {
         this.#open.setTimer(request, now + MIN_RESEND_DELAY_MS);
         continue;
       }
       link.release(request);
-      this.#outbox.cancel(request);
+      if (isRenewalRequest(request.payload)) {
+        // Leave this attempt open, because the next node may be even slower.
+        request.earlierLinks ??= new Set();
+        request.earlierLinks.add(link);
+      } else {
+        this.#outbox.cancel(request);
+      }
       this.#markOutcomeUnknown(request);
       request.avoid = link;
       request.skipsBudget = true;
@@ -368,9 +383,13 @@ export class RequestTracker {
     request.skipsBudget = false;
     const leftMs = this.waiting.updateDeadline(request) - now;
     link.add(request, now);
+    // A node closes a connection that has two open requests with the same ID.
+    if (request.earlierLinks?.delete(link) === true) this.#outbox.cancel(request);
     request.node = link.nodeId;
     if (this.#retry) {
-      this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), link.arrivesBy(request)));
+      // A renewal cannot wait for a long upload, and a second copy of it costs little.
+      const earliestAt = isRenewalRequest(request.payload) ? now : link.arrivesBy(request);
+      this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), earliestAt));
     }
     this.waiting.order.sent(request);
     this.#outbox.add(link.connection, toClientMessage(request, serverTimeoutMs(leftMs)), request.bytes);

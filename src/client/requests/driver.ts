@@ -10,7 +10,7 @@ import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checke
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import { operationNameOf } from '../engine/rules/request-payload.ts';
-import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { CLEANUP_TIMEOUT_MS, PROCESS_PAUSE_THRESHOLD_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
 import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchParams, WatchUpdate } from '../engine/state/open-watch.ts';
@@ -84,6 +84,8 @@ export class EngineDriver {
   #updates: WatchUpdate[] = [];
   #cancelTimer: () => void = () => {};
   #timerAt = Infinity;
+  /** The wall clock minus the monotonic clock, as last read. Infinity before the first reading. */
+  #wallOffsetMs = Infinity;
   #closed: Promise<void> | null = null;
   #lastSocketClosed: (() => void) | null = null;
 
@@ -202,8 +204,19 @@ export class EngineDriver {
     const id = this.#engine.submit(work, limits.timeoutMs, now, receiver, isDeadline(limits));
     this.#scheduleFlush();
     if (work.kind === 'read') this.#readsSinceSend += 1;
-    if (this.#readsSinceSend === READS_PER_SEND) this.#send(this.#engine.takeFrames(now));
+    if (this.#readsSinceSend === READS_PER_SEND) {
+      this.#detectHostSleep(now);
+      this.#send(this.#engine.takeFrames(now));
+    }
     return id;
+  }
+
+  /** Must precede every send. While the host sleeps, only the wall clock advances. */
+  #detectHostSleep(now: number): void {
+    const wallOffsetMs = this.#platform.wallNow() - now;
+    const sleptMs = wallOffsetMs - this.#wallOffsetMs;
+    this.#wallOffsetMs = wallOffsetMs;
+    if (sleptMs >= PROCESS_PAUSE_THRESHOLD_MS) this.#engine.onHostSlept(sleptMs, now);
   }
 
   start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
@@ -341,7 +354,9 @@ export class EngineDriver {
   /** Carries out the engine's output now, instead of at the end of the turn. This sends the new requests. */
   flush(): void {
     this.#rejection = null;
-    const output = this.#engine.drain(this.now());
+    const now = this.now();
+    this.#detectHostSleep(now);
+    const output = this.#engine.drain(now);
     const { dials, frames, closes, warning, wakeAt } = output;
     this.#send(frames);
     for (const connection of closes) this.#sockets.get(connection)?.close();

@@ -215,7 +215,7 @@ test('a pause of the client is not mistaken for a silence of the nodes', () => {
   fixture.advance(600);
   expect(fixture.framesTo('a:1').flat()).toContainEqual({ type: 'ping', nonce: 1 });
   // This process is paused, and the pongs wait in its sockets.
-  fixture.now += 30_000;
+  fixture.now += 20_000;
   fixture.drain();
   expect(fixture.closes).toEqual([]);
   for (const address of ['a:1', ...OTHERS]) fixture.receive(address, { type: 'pong', nonce: 1, revision: 0 });

@@ -571,3 +571,47 @@ describe('a large response', () => {
     expect(writesTo(fixture, 'a:1')).toEqual([`${second + 1} 9/4 back 1 sessionRenew`]);
   });
 });
+
+describe.each([
+  ['the process was frozen', (fixture: EngineFixture) => void (fixture.now += 70_000)],
+  ['the host has slept', (fixture: EngineFixture) => fixture.engine.onHostSlept(70_000, fixture.now)],
+])('after %s for longer than the session TTL', (_, pause) => {
+  it('sends a new write on a new connection, and then in a new session', () => {
+    const fixture = withSession();
+    pause(fixture);
+    const id = fixture.submit(INCREMENT);
+    expect(fixture.closes).toEqual([1, 2, 3]);
+    fixture.welcome('a:1');
+    fixture.answerRevisionRead('a:1', 2);
+    expect(writesTo(fixture, 'a:1')).toContain(`${id} 9/2 back 1 increment`);
+    fixture.receive('a:1', expired(id));
+    const [open = ''] = writesTo(fixture, 'a:1');
+    fixture.receive('a:1', opened(Number.parseInt(open, 10), 10n));
+    expect(writesTo(fixture, 'a:1')).toEqual([`${id} 10/1 increment`]);
+    fixture.receive('a:1', counted(id));
+    expect(fixture.result(id)).toBe('ok');
+  });
+
+  it('reads the response to an earlier write before it closes the connection', () => {
+    const fixture = withSession();
+    const id = fixture.submit(INCREMENT);
+    pause(fixture);
+    fixture.drain();
+    expect(fixture.closes).toEqual([2, 3]);
+    fixture.receive('a:1', counted(id));
+    expect(fixture.result(id)).toBe('ok');
+    expect(fixture.closes).toEqual([2, 3, 1]);
+  });
+
+  it('keeps the session and number of a write that was already sent', () => {
+    const fixture = withSession();
+    const id = fixture.submit(INCREMENT, 120_000);
+    pause(fixture);
+    fixture.disconnect('a:1');
+    fixture.welcome('b:1');
+    fixture.answerRevisionRead('b:1', 2);
+    expect(writesTo(fixture, 'b:1')).toContain(`${id} 9/2 back 1 increment`);
+    fixture.receive('b:1', expired(id));
+    expect(fixture.result(id)).toBe('SESSION_EXPIRED unknown');
+  });
+});

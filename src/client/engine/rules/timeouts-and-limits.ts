@@ -25,6 +25,17 @@ export const DEAD_TIMEOUT_MS = 3_000;
  */
 export const MAX_PING_INTERVAL_MS = 20_000;
 /**
+ * A connection on which the client has sent nothing for this long is stale: the process was paused, and the
+ * node may have closed the connection. A write that is sent on it would get an unknown outcome, which no
+ * retry can settle if the session has expired too.
+ */
+export const STALE_CONNECTION_MS = 29_000;
+/**
+ * A connection is congested if nothing that was sent within this time has been answered. A node with a slow
+ * disk does not count, because it still answers a ping after each `BUSY_PING_INTERVAL_MS` of silence.
+ */
+export const CONGESTED_AFTER_MS: number = 3 * BUSY_PING_INTERVAL_MS;
+/**
  * A client counts as active for this long after a request other than a renewal. After a local or bounded
  * read, it also keeps measuring its distance to all nodes.
  */

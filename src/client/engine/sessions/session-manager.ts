@@ -151,6 +151,11 @@ export class SessionManager {
     return encodeOperation({ type: 'sessionClose', id: this.#state.sequences.session });
   }
 
+  /** Brings the next renewal forward, because the session has aged while the host slept. */
+  onHostSlept(sleptMs: Millis): void {
+    this.#renewAt -= sleptMs;
+  }
+
   /** Forgets a session that, according to a node, no longer exists. The next write opens a new session. */
   lost(session: bigint): void {
     if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;

@@ -137,13 +137,20 @@ export class EndpointState {
     if (phase.kind === 'dialing') this.phase = { ...phase, deadline: phase.deadline + pausedMs };
   }
 
+  onHostSlept(sleptMs: Millis): void {
+    this.helloAt -= sleptMs;
+    if (this.phase.kind === 'open') this.phase.link.onHostSlept(sleptMs);
+  }
+
   /**
    * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has
-   * left the cluster, wants a new login, or is already connected under another address.
+   * left the cluster, wants a new login, or is already connected under another address. So is the close of a
+   * stale connection, which is replaced without delay.
    */
   onClosed(now: Millis, random: RandomFunction): void {
     this.#failures = 0;
-    this.#becomeIdle(SHUTDOWN_REDIAL_DELAY_MS, now, random);
+    const isStale = this.phase.kind === 'open' && this.phase.link.isStale(now);
+    this.#becomeIdle(isStale ? 0 : SHUTDOWN_REDIAL_DELAY_MS, now, random);
   }
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../rules/request-payload.ts';
 import {
   BUSY_PING_INTERVAL_MS,
+  CONGESTED_AFTER_MS,
   DEAD_TIMEOUT_MS,
   MAX_FIRST_UPLOAD_BYTES,
   MAX_LINK_BYTES,
@@ -22,6 +23,7 @@ import {
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
   QUIET_PING_INTERVAL_MS,
+  STALE_CONNECTION_MS,
   STALE_LEADER_RESEND_DELAY_MS,
   SUSPECT_TIMEOUT_MS,
 } from '../rules/timeouts-and-limits.ts';
@@ -93,8 +95,8 @@ export class NodeConnection {
   /** Until this time new watches avoid the node, because it has rejected or lost one. */
   rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new
-   * requests, and is closed once it has none in flight.
+   * True if the node has announced its shutdown or is no longer a member, or if the connection is stale. The
+   * connection then gets no new requests, and is closed once it has none in flight.
    */
   leaving = false;
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
@@ -119,6 +121,10 @@ export class NodeConnection {
   /** When the pending ping is estimated to reach the node; null if no ping is outstanding. */
   #pingedAt: Millis | null = null;
   #lastPingAt: Millis;
+  /** When the last request or ping was sent before the connection began to leave. */
+  #lastSentAt: Millis;
+  /** When the newest request or ping that the node has answered was sent. */
+  #answeredSentAt: Millis = Number.NEGATIVE_INFINITY;
   #nonce = 0;
   #suspected = false;
   /**
@@ -138,6 +144,7 @@ export class NodeConnection {
     this.openedAt = now;
     this.#lastReceivedAt = now;
     this.#lastPingAt = now;
+    this.#lastSentAt = now - welcome.tookMs;
   }
 
   /** Whether the node reports itself as the leader. */
@@ -179,6 +186,7 @@ export class NodeConnection {
 
   add(request: ConnectionRequest, sentAt: Millis): void {
     this.inFlight += 1;
+    this.#lastSentAt = sentAt;
     this.#bytes += request.bytes;
     request.phase = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
     if (!isRenewalRequest(request.payload)) return;
@@ -202,7 +210,9 @@ export class NodeConnection {
   onResponse(request: ConnectionRequest, now: Millis): void {
     const { phase } = request;
     if (isWrite(request)) this.#viewAtLastWrite = this.view;
-    if (phase.at !== 'inFlight' || bytesAboveInstantUpload(phase.bytes) === 0) return;
+    if (phase.at !== 'inFlight') return;
+    this.#answeredSentAt = Math.max(this.#answeredSentAt, phase.sentAt);
+    if (bytesAboveInstantUpload(phase.bytes) === 0) return;
     this.#measuredBytesPerMs = Math.max(
       MIN_UPLOAD_BYTES_PER_MS,
       bytesAboveInstantUpload(phase.bytes) / (now - phase.sentAt),
@@ -266,6 +276,16 @@ export class NodeConnection {
     return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_TIMEOUT_MS;
   }
 
+  /** Whether the node may have closed the connection as idle (`STALE_CONNECTION_MS`). */
+  isStale(now: Millis): boolean {
+    return now - this.#lastSentAt >= STALE_CONNECTION_MS;
+  }
+
+  /** Whether a request in flight, or its response, may be waiting behind other data in the socket. */
+  isCongested({ phase }: ConnectionRequest, now: Millis): boolean {
+    return phase.at === 'inFlight' && this.#answeredSentAt < Math.max(phase.sentAt, now - CONGESTED_AFTER_MS);
+  }
+
   silentMs(now: Millis): Millis {
     return now - this.#lastReceivedAt;
   }
@@ -276,13 +296,16 @@ export class NodeConnection {
     // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
     this.#pingedAt = now + bytesAboveInstantUpload(this.#bytes) / this.#uploadBytesPerMs;
     this.#lastPingAt = now;
+    if (!this.leaving) this.#lastSentAt = now;
     this.#nonce += 1;
     return this.#nonce;
   }
 
   /** Measures the round trip, if this is the response to the newest ping. */
   onPong(nonce: number, now: Millis): void {
-    if (nonce === this.#nonce) this.roundTrip.addPing(now - this.#lastPingAt);
+    if (nonce !== this.#nonce) return;
+    this.roundTrip.addPing(now - this.#lastPingAt);
+    this.#answeredSentAt = Math.max(this.#answeredSentAt, this.#lastPingAt);
   }
 
   #nextPingDueAt(): Millis {
@@ -311,6 +334,12 @@ export class NodeConnection {
    */
   extendTimeouts(pausedMs: Millis): void {
     if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
+  }
+
+  /** Counts a sleep of the host toward the time in which the client has sent nothing. */
+  onHostSlept(sleptMs: Millis): void {
+    this.#lastSentAt -= sleptMs;
+    this.#lastPingAt -= sleptMs;
   }
 
   wakeAt(now: Millis): Millis {

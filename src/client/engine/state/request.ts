@@ -75,6 +75,8 @@ export interface PendingRequest {
    * The connection on which the last attempt failed. The next attempt uses it only if all others are full.
    */
   avoid: NodeConnection | null;
+  /** The connections on which earlier attempts of a renewal are still open. Null until one is resent. */
+  earlierLinks: Set<NodeConnection> | null;
   /**
    * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if
    * the request already has its token, or if the retry is not caused by overload, as after a change of
@@ -151,6 +153,7 @@ export function newRequest(
     node: undefined,
     seenBefore: 0,
     avoid: null,
+    earlierLinks: null,
     skipsBudget: false,
     outcomeUnknown: false,
     slot: null,

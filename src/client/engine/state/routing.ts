@@ -1,6 +1,6 @@
 /** Chooses the connection for a request. */
 import type { Millis } from '../../../base/clock.ts';
-import { isWrite, needsLeader } from '../rules/request-payload.ts';
+import { isRenewalRequest, isWrite, needsLeader } from '../rules/request-payload.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch, WatchParams } from './open-watch.ts';
@@ -48,29 +48,42 @@ export function computeRoutes(
  */
 export function chooseConnection(request: PendingRequest, routes: UsableConnections): NodeConnection | null {
   const { leader, writeLink } = routes;
-  if (leader !== null && needsLeader(request.payload) && leader !== request.avoid) {
+  if (leader !== null && needsLeader(request.payload) && isPreferred(request, leader)) {
     return leader.canAccept(request) ? leader : null;
   }
-  if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request)) {
+  if (
+    writeLink !== null &&
+    isPreferred(request, writeLink) &&
+    isWrite(request) &&
+    writeLink.canAccept(request)
+  ) {
     return writeLink;
   }
   const available = routes.links.filter((link) => link.canAccept(request));
-  const others = preferMatching(available, (link) => link !== request.avoid);
+  const others = preferMatching(available, (link) => isPreferred(request, link));
   return leastBusy(needsLeader(request.payload) ? preferHealthyDisks(others) : nearestConnections(others));
+}
+
+function isPreferred({ avoid, earlierLinks }: PendingRequest, link: NodeConnection): boolean {
+  return link !== avoid && earlierLinks?.has(link) !== true;
 }
 
 /**
  * Whether a pending request may be resent to another node. A write without a session must stay, because it
  * could be applied twice. A write that was sent to the leader stays too, because another node would only
- * forward it there.
+ * forward it there. The exception is a renewal on a congested connection, which another connection bypasses.
+ * A renewal is not resent to a node that already has it.
  */
 export function canResendToOtherNode(
   request: PendingRequest,
   from: NodeConnection,
   routes: UsableConnections,
+  now: Millis,
 ): boolean {
-  const stays = mayApplyTwice(request) || (from === routes.leader && isWrite(request));
-  return !stays && hasOtherUsableConnection(from, routes);
+  if (mayApplyTwice(request)) return false;
+  const isStuckRenewal = isRenewalRequest(request.payload) && from.isCongested(request, now);
+  if (from === routes.leader && isWrite(request) && !isStuckRenewal) return false;
+  return routes.links.some((link) => link !== from && request.earlierLinks?.has(link) !== true);
 }
 
 export function hasOtherUsableConnection(to: NodeConnection, routes: UsableConnections): boolean {
