@@ -612,6 +612,6 @@ describe.each([
     fixture.answerRevisionRead('b:1', 2);
     expect(writesTo(fixture, 'b:1')).toContain(`${id} 9/2 back 1 increment`);
     fixture.receive('b:1', expired(id));
-    expect(fixture.result(id)).toBe('SESSION_EXPIRED unknown');
+    expect(fixture.settled.get(id)).toMatchObject({ response: expired(id) });
   });
 });
