@@ -204,9 +204,10 @@ export class RequestTracker {
     // writes, even the deletions that would free space on a full cluster.
     if (!request.outcomeUnknown) releaseSequence(request);
     request.bestError = failures.moreInformativeError(request.bestError, error);
-    // Prefer another node for the retry. The exception is a write that the leader rejected with OVERLOADED,
-    // because another node would only forward the write to the leader.
-    request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
+    // Prefer another node for the retry, unless the leader is only busy. Another node would forward a write to
+    // the leader, and its response to a read would share the same network.
+    const isBusy = isWrite(request) ? error.code === 'OVERLOADED' : link.isDownloading(now);
+    request.avoid = isBusy && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
     const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;
     const delayMs = leaves ? 0 : atLeastMs + retryDelayMs(request.attempts, this.#random);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { EngineFixture, LARGE_WRITE, READ, RENEWAL } from './engine-fixture.ts';
+import { EngineFixture, LARGE_WRITE, READ, RENEWAL, readResponse } from './engine-fixture.ts';
 import { failedResponse } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'];
@@ -82,4 +82,34 @@ test('a renewal that can only return to the leader first cancels its open copy t
 test('a renewal stays with a leader that answers pings while its disk is slow', () => {
   const { fixture, id } = renewBehind();
   expect(trace(fixture, id, 6_500, ALL)).toEqual(['write a:1']);
+});
+
+test('a read behind a download leaves the other connections free for renewals', () => {
+  const fixture = EngineFixture.threeNodes();
+  fixture.submit(READ);
+  expect(trace(fixture, fixture.submit(READ), 4_000, FOLLOWERS)).toEqual(['read a:1']);
+});
+
+test('a read leaves the leader once earlier responses have stopped arriving', () => {
+  const fixture = EngineFixture.threeNodes();
+  trace(fixture, 0, 2_000, ALL);
+  const earlier = [fixture.submit(READ), fixture.submit(READ)];
+  const id = fixture.submit(READ);
+  for (const each of earlier) {
+    fixture.advanceWithPongs(1_000);
+    fixture.receive('a:1', readResponse(each));
+  }
+  fixture.advanceWithPongs(1_000);
+  expect(fixture.sentTo('a:1')).not.toContain(`cancel ${id}`);
+  fixture.advanceWithPongs(1_000);
+  expect(fixture.sentTo('b:1')).toEqual([`read ${id}`]);
+});
+
+test('a read that times out at the leader behind a download is retried there', () => {
+  const fixture = EngineFixture.threeNodes();
+  const earlier = fixture.submit(READ);
+  const id = fixture.submit(READ);
+  trace(fixture, id, 1_000, FOLLOWERS);
+  fixture.receive('a:1', readResponse(earlier), failedResponse(id, 'TIMEOUT'));
+  expect(trace(fixture, id, 500, FOLLOWERS)).toEqual(['read a:1']);
 });

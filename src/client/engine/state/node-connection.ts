@@ -20,6 +20,7 @@ import {
   MAX_LINK_BYTES,
   MAX_PING_INTERVAL_MS,
   MEASURING_PING_INTERVAL_MS,
+  MIN_RESEND_DELAY_MS,
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
   QUIET_PING_INTERVAL_MS,
@@ -125,6 +126,8 @@ export class NodeConnection {
   #lastSentAt: Millis;
   /** When the newest request or ping that the node has answered was sent. */
   #answeredSentAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the node last responded to a read that had waited for `MIN_RESEND_DELAY_MS`. */
+  #lastSlowReadAt: Millis = Number.NEGATIVE_INFINITY;
   #nonce = 0;
   #suspected = false;
   /**
@@ -211,6 +214,7 @@ export class NodeConnection {
     const { phase } = request;
     if (isWrite(request)) this.#viewAtLastWrite = this.view;
     if (phase.at !== 'inFlight') return;
+    if (!isWrite(request) && now - phase.sentAt >= MIN_RESEND_DELAY_MS) this.#lastSlowReadAt = now;
     this.#answeredSentAt = Math.max(this.#answeredSentAt, phase.sentAt);
     if (bytesAboveInstantUpload(phase.bytes) === 0) return;
     this.#measuredBytesPerMs = Math.max(
@@ -284,6 +288,11 @@ export class NodeConnection {
   /** Whether a request in flight, or its response, may be waiting behind other data in the socket. */
   isCongested({ phase }: ConnectionRequest, now: Millis): boolean {
     return phase.at === 'inFlight' && this.#answeredSentAt < Math.max(phase.sentAt, now - CONGESTED_AFTER_MS);
+  }
+
+  /** Whether a backlog of read responses, or a large frame, is still arriving. */
+  isDownloading(now: Millis): boolean {
+    return this.isArriving || now - this.#lastSlowReadAt < CONGESTED_AFTER_MS;
   }
 
   silentMs(now: Millis): Millis {

@@ -70,9 +70,7 @@ function isPreferred({ avoid, earlierLinks }: PendingRequest, link: NodeConnecti
 
 /**
  * Whether a pending request may be resent to another node. A write without a session must stay, because it
- * could be applied twice. A write that was sent to the leader stays too, because another node would only
- * forward it there. The exception is a renewal on a congested connection, which another connection bypasses.
- * A renewal is not resent to a node that already has it.
+ * could be applied twice. A renewal is not resent to a node that already has it.
  */
 export function canResendToOtherNode(
   request: PendingRequest,
@@ -80,10 +78,21 @@ export function canResendToOtherNode(
   routes: UsableConnections,
   now: Millis,
 ): boolean {
-  if (mayApplyTwice(request)) return false;
-  const isStuckRenewal = isRenewalRequest(request.payload) && from.isCongested(request, now);
-  if (from === routes.leader && isWrite(request) && !isStuckRenewal) return false;
+  if (mayApplyTwice(request) || (from === routes.leader && staysWithLeader(request, from, now))) return false;
   return routes.links.some((link) => link !== from && request.earlierLinks?.has(link) !== true);
+}
+
+/**
+ * Whether an unanswered request keeps waiting for a responsive leader:
+ *
+ * - A renewal waits unless the connection is congested, which another connection bypasses.
+ * - Any other write waits, because another node would only forward it to the leader.
+ * - A read waits while earlier responses are still arriving. Second copies of the responses would share the
+ *   client's network, and congest the connections that renewals need.
+ */
+function staysWithLeader(request: PendingRequest, leader: NodeConnection, now: Millis): boolean {
+  if (isRenewalRequest(request.payload)) return !leader.isCongested(request, now);
+  return isWrite(request) || leader.isDownloading(now);
 }
 
 export function hasOtherUsableConnection(to: NodeConnection, routes: UsableConnections): boolean {
