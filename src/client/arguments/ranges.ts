@@ -108,11 +108,9 @@ export function rangeAfter(range: KeyRange, key: Uint8Array, reverse: boolean): 
 export function subtractRanges(range: KeyRange, holes: readonly KeyRange[]): readonly KeyRange[] {
   let parts = [range];
   for (const { start, end } of holes) {
+    const isBounded = end !== null && end.length > 0;
     parts = parts
-      .flatMap((part) => [
-        cutRange(part, start, true),
-        end !== null && end.length > 0 ? cutRange(part, end, false) : null,
-      ])
+      .flatMap((part) => [cutRange(part, start, true), isBounded ? cutRange(part, end, false) : null])
       .filter((part) => part !== null);
   }
   return parts;

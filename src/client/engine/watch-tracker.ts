@@ -106,8 +106,8 @@ export class WatchTracker {
   /** Asks the node of a watch for a progress message, unless a request is already pending. */
   requestProgress(id: WatchId): void {
     const attachment = this.#open.get(id)?.attachment ?? null;
-    if (attachment === null || attachment.isPolled === true) return;
-    attachment.isPolled = true;
+    if (attachment === null || attachment.awaitsProgress === true) return;
+    attachment.awaitsProgress = true;
     this.#outbox.add(attachment.link.connection, { type: 'requestProgress', id: attachment.request });
   }
 

@@ -11,13 +11,13 @@ import type { Compare, Fence, KeyRange, Operation } from '../../wire/messages/cl
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import type { CompletionTarget } from '../arguments/job-options.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
-import { type BufferedTxn, deleteStep } from './transact.ts';
+import { splitStep } from '../requests/split-steps.ts';
+import type { BufferedTxn } from './transact.ts';
+import { deleteStep } from './write-buffer.ts';
 
 type DeleteStep = Extract<Operation, { type: 'delete' }>;
-
-const EMPTY_TXN = { type: 'txn', when: [], do: [], otherwise: [] } as const;
 
 /**
  * Returns the revision of the commit, or null if a comparison did not hold and nothing was written. `fenced`
@@ -34,13 +34,11 @@ export async function commitTransaction(
   const carriers =
     writes.length === 0 && fenced.fence !== undefined ? jobs.slice(0, 1).map(deletionOf) : writes;
   const fencedSteps = carriers.map((step) =>
-    Array.isArray(step)
-      ? { ...EMPTY_TXN, do: step.map((part) => ({ ...part, ...fenced })) }
-      : { ...step, ...fenced },
+    splitStep(Array.isArray(step) ? step : [step], (part) => ({ ...part, ...fenced })),
   );
   const steps = [...jobs.map(completionOf), ...fencedSteps];
   const sent = calls
-    .write(limits, { ...EMPTY_TXN, when, do: steps })
+    .write(limits, { type: 'txn', when, do: steps, otherwise: [] })
     .then((response) => unwrapWriteResponse('txn', response));
   const { succeeded, revision } = await sent.catch((error: unknown) => {
     if (QuorateError.is(error)) throwIfJobRejected(error, jobs);
@@ -54,7 +52,7 @@ export async function commitTransaction(
 /**
  * Returns a key or range whose comparison fails, given the comparisons of a rejected commit. The response to
  * the commit does not name it, so this function evaluates each comparison again in a read. Returns undefined
- * if a read fails, or if all comparisons hold again.
+ * if that read fails, or if all comparisons hold again.
  */
 export async function findConflict(
   calls: RequestSender,
@@ -63,13 +61,19 @@ export async function findConflict(
 ): Promise<KeyRange | undefined> {
   const first = when[0]?.target;
   if (when.every(({ target }) => target === first)) return first;
-  const searches = when.map(async (compare) => {
-    const response = await calls.read(limits(), () => ({ ...EMPTY_TXN, when: [compare] }));
-    return unwrapReadResponse('txn', response).result.succeeded;
+  const empty = { type: 'txn', when: [], do: [], otherwise: [] } as const;
+  // Nested comparisons count against `maxTxnOps`, so all of them may not fit into one request.
+  const middle = Math.floor(when.length / 2);
+  const searches = [when.slice(0, middle), when.slice(middle)].map(async (half) => {
+    const { timeoutMs, signal } = limits();
+    const brief = { timeoutMs: Math.min(timeoutMs, CLEANUP_LIMITS.timeoutMs), signal };
+    const query = { ...empty, do: half.map((compare) => ({ ...empty, when: [compare] })) };
+    const { results } = unwrapReadResponse('txn', await calls.read(brief, () => query)).result;
+    return half[results.findIndex((result) => result.type === 'txn' && !result.succeeded)]?.target;
   });
   // The caller must get CONFLICT even if the search fails.
-  const holds = await Promise.all(searches).catch((): boolean[] => []);
-  return when[holds.indexOf(false)]?.target;
+  const [lower, upper] = await Promise.all(searches).catch(() => []);
+  return lower ?? upper;
 }
 
 function deletionOf({ key }: CompletionTarget): DeleteStep {

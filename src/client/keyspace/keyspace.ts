@@ -572,7 +572,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: TransactionBody<In, Out, Result>,
     options: TransactOptions,
   ): Promise<TransactResult<Result>> {
-    checkFunction('the argument of transact', body);
+    if (typeof body !== 'function') throw invalidArgumentError('transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);

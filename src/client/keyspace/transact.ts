@@ -1,22 +1,17 @@
 /**
  * Runs a function as an optimistic transaction, without locks:
  *
- * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
+ * 1. The function runs. All its reads see one revision, and its writes are buffered (write-buffer.ts).
  * 2. The writes are sent as one transaction, on the condition that no key or range (range-reads.ts) that was
  *    read has changed.
  * 3. If one has changed, the function runs again, until the attempts or the time are used up. It first waits
  *    for the conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import type {
-  Compare,
-  KeyRange,
-  KvRecord,
-  Operation,
-  ScanQuery,
-} from '../../wire/messages/client-protocol.ts';
+import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
   checkAmount,
@@ -30,7 +25,7 @@ import {
   withoutIndex,
 } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { isInAnyRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import { visibleSubranges } from '../arguments/internal-keys.ts';
 import {
   type Completable,
   type CompletionTarget,
@@ -45,11 +40,12 @@ import type { Key } from '../arguments/keys.ts';
 import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
 import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
-import { type Range, rangeAfter, subtractRanges } from '../arguments/ranges.ts';
+import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
+import { type BufferedWrite, type CommitStep, WriteBuffer } from './write-buffer.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that
@@ -149,9 +145,9 @@ function conflictError(attempts: number, target: KeyRange | undefined): QuorateE
   const message = `the transaction conflicted with other writes ${attempts} times`;
   if (target === undefined) return new QuorateError('CONFLICT', message);
   const key = keyText(target.start);
-  const rangeEnd = target.end && keyText(target.end);
-  const [subject, details] =
-    rangeEnd === null ? [`key "${key}"`, { key }] : [`range "${key}" to "${rangeEnd}"`, { key, rangeEnd }];
+  const details = target.end === null ? { key } : { key, rangeEnd: keyText(target.end) };
+  const bounds = Object.values(details).map((bound) => JSON.stringify(bound));
+  const subject = `${target.end === null ? 'key' : 'range'} ${bounds.join(' to ')}`;
   return new QuorateError('CONFLICT', `${message}; the ${subject} has changed`, { details });
 }
 
@@ -317,18 +313,15 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     let remaining = limit === 0 ? Infinity : limit;
     const terms = { reverse, remaining: () => remaining };
     const { writes, ranges } = this.#attempt;
-    const sources = parts
-      .flatMap((part) => [
-        ...writes
-          .keptParts(part)
-          .map((kept) => ({ key: kept.start, items: ranges.scan(kept, writes.list([kept]), terms) })),
-        // A deleted range contains only the keys that the transaction has written since.
-        ...writes
-          .list([part])
-          .filter(({ key }) => writes.isCleared(key))
-          .map((write) => ({ key: write.key, items: [write] })),
-      ])
-      .toSorted(inKeyOrder);
+    const undeleted = parts
+      .flatMap((part) => writes.undeletedParts(part))
+      .map((part) => ({ start: part.start, items: ranges.scan(part, writes.list(part), terms) }));
+    // A deleted range contains only the keys that the transaction has written since.
+    const rewritten = parts
+      .flatMap((part) => writes.list(part))
+      .filter(({ key }) => writes.isInDeletedRange(key))
+      .map((write) => ({ start: write.key, items: [write] }));
+    const sources = [...undeleted, ...rewritten].toSorted((a, b) => compareKeys(a.start, b.start));
     for (const { items } of reverse ? sources.toReversed() : sources) {
       for await (const item of items) {
         const entry =
@@ -360,7 +353,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     this.#attempt.checkOpen();
     // `db.count` has options, none of which apply here.
     checkReadHasNoOptions(arguments[1]);
-    return await this.#attempt.count(this.#visibleParts(range));
+    const counts = this.#visibleParts(range).map((part) => this.#attempt.count(part));
+    return sumBy(await Promise.all(counts), (count) => count);
   }
 
   #visibleParts(range: Range): readonly KeyRange[] {
@@ -381,9 +375,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    const text = this.#storedName(key);
-    const earlier = this.#attempt.writes.get(text);
-    this.#bufferWrite(text, { type: 'put', value: bytes, options: lifetimeAfter(earlier, options) });
+    const earlier = this.#attempt.writes.get(this.#storedName(key));
+    this.#bufferWrite(key, { type: 'put', value: bytes, options: lifetimeAfter(earlier, options) });
   }
 
   /**
@@ -405,11 +398,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   delete(target: Key | Range): void {
     checkArgumentCount(arguments, 1);
+    if (typeof target === 'string' || isBytes(target)) return this.#bufferWrite(target, { type: 'delete' });
     this.#attempt.checkOpen();
-    for (const part of this.#view.parts(target)) {
-      if (part.end === null) this.#bufferWrite(keyText(part.start), { type: 'delete' });
-      else this.#attempt.writes.deleteRange(part);
-    }
+    for (const part of this.#visibleParts(target)) this.#attempt.writes.deleteRange(part);
   }
 
   /**
@@ -426,10 +417,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     checkArgumentCount(arguments, 3);
     checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
     const { ttlMs } = toTtlField(options);
-    const text = this.#storedName(key);
-    const earlier = this.#attempt.writes.byKey.get(text);
-    if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(text);
-    this.#bufferWrite(text, {
+    const earlier = this.#attempt.writes.byKey.get(this.#storedName(key));
+    if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
+    this.#bufferWrite(key, {
       type: 'increment',
       by: checkAmount(checkAmount(by) + (earlier?.by ?? 0n)),
       // Only the first increment can create the key.
@@ -437,10 +427,11 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     });
   }
 
-  #bufferWrite(text: string, write: BufferedWrite): void {
+  #bufferWrite(key: Key, write: BufferedWrite): void {
     this.#attempt.checkOpen();
+    const text = this.#storedName(key);
     if (write.type !== 'increment' && this.#attempt.writes.get(text)?.type === 'increment') {
-      throw setAndIncrementError(text);
+      throw setAndIncrementError(key);
     }
     this.#attempt.writes.byKey.set(text, write);
   }
@@ -477,12 +468,11 @@ class Attempt {
   pendingReadCount = 0;
   /** The snapshot revision; 0 until the first read has succeeded. */
   revision = 0;
-  /** Whether a read failed because the snapshot revision was compacted. The function then runs again. */
-  isCompacted = false;
   readonly #readAt: ReadAtRevision;
   /** The first read, which determines the snapshot revision; null before it has started. */
   #firstRead: Promise<unknown> | null = null;
   #isOver = false;
+  #isCompacted = false;
 
   constructor(readAt: ReadAtRevision, readPage: TransactContext<never, unknown>['readPage']) {
     this.#readAt = readAt;
@@ -496,12 +486,12 @@ class Attempt {
     return (await this.#trackRead((atRevision) => this.#readAt(keys, atRevision))).records;
   }
 
-  /** Returns the number of keys in disjoint ranges after the writes that are buffered now. */
-  async count(ranges: readonly KeyRange[]): Promise<number> {
-    const parts = ranges.flatMap((range) => this.writes.keptParts(range));
-    const written = this.writes.list(ranges).filter(({ write }) => write.type !== 'delete');
+  /** Returns the number of keys in a range after the writes that are buffered now. */
+  async count(range: KeyRange): Promise<number> {
+    const parts = this.writes.undeletedParts(range);
+    const written = this.writes.list(range).filter(({ write }) => write.type !== 'delete');
     // A buffered write replaces its key if that is stored, so the result also depends on whether it is.
-    const replaced = this.writes.list(parts);
+    const replaced = parts.flatMap((part) => this.writes.list(part));
     const counts = await Promise.all([
       ...parts.map((part) => this.ranges.count(part)),
       ...replaced.map(async ({ key }) => -(await this.ranges.count({ start: key, end: null }))),
@@ -543,13 +533,21 @@ class Attempt {
     try {
       return await read(this.revision);
     } catch (error) {
-      if (QuorateError.is(error) && error.code === 'COMPACTED') this.isCompacted = true;
+      if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
       throw error;
     }
   }
 
   checkOpen(): void {
     if (this.#isOver) throw invalidArgumentError('the transaction has already finished (missing await?)');
+  }
+
+  /**
+   * Whether a read failed because the transaction's snapshot revision was compacted. `transact` then runs the
+   * function again.
+   */
+  get isCompacted(): boolean {
+    return this.#isCompacted;
   }
 
   get keys(): ReadWriteSet {
@@ -602,114 +600,7 @@ function lifetimeAfter(
   return { ...given, ...(keepLease === true && leased), ...(keepsTtl === true && { ttlMs, keepTtl }) };
 }
 
-type BufferedWrite =
-  | { readonly type: 'put'; readonly value: Uint8Array; readonly options: LeaseOptions & TtlOptions }
-  | { readonly type: 'delete' }
-  | { readonly type: 'increment'; readonly by: bigint; readonly ttlMs: number | undefined };
-
-interface KeyWrite {
-  readonly key: Uint8Array;
-  readonly write: BufferedWrite;
-}
-
-type Step = Extract<Operation, { type: 'put' | 'delete' | 'increment' | 'queuePush' }>;
-
-/** Two steps are sent as a nested transaction, which takes one place in the list that `maxTxnOps` limits. */
-type CommitStep = Step | Step[];
-
-const PLAIN = { conditions: [], returnPrevious: false };
-
-/**
- * The writes of one run of a `transact` function. A range delete discards the earlier writes in its range, so
- * a buffered write of a key is always newer than a deleted range that contains the key.
- *
- * A revision changes each key at most once, so the commit deletes a range around the keys written after it:
- *
- *   calls                              steps of the commit
- *   put b, delete [a, z)               delete [a, z)
- *   delete [a, z), put b               delete [a, b), put b, delete (b, z)
- *   delete [a, z), increment b by 2    delete [a, b), put b = "2", delete (b, z)
- */
-class WriteBuffer {
-  /** The last write of each key, by the text of the stored key. */
-  readonly byKey = new Map<string, BufferedWrite>();
-  /** The deleted ranges. None is empty, and no two overlap. */
-  #deleted: readonly KeyRange[] = [];
-
-  /** Returns the last write that affects a key, which may be the deletion of a range. */
-  get(key: string): BufferedWrite | undefined {
-    return this.byKey.get(key) ?? (this.isCleared(keyBytes(key, undefined)) ? { type: 'delete' } : undefined);
-  }
-
-  /** Returns the writes of single keys in some ranges, or all of them. */
-  list(ranges?: readonly KeyRange[]): readonly KeyWrite[] {
-    const all = Array.from(this.byKey, ([key, write]) => ({ key: keyBytes(key, undefined), write }));
-    return ranges === undefined ? all : all.filter(({ key }) => isInAnyRange(key, ranges));
-  }
-
-  deleteRange(range: KeyRange): void {
-    const isEmpty = !isInAnyRange(range.start, [range]);
-    if (isEmpty) return;
-    for (const { key } of this.list([range])) this.byKey.delete(keyText(key));
-    // Dropping the ranges inside the new range keeps it in one piece.
-    const others = this.#deleted.filter((earlier) => subtractRanges(earlier, [range]).length > 0);
-    this.#deleted = [...others, ...subtractRanges(range, others)];
-  }
-
-  /** Whether a range delete covers the key. */
-  isCleared(key: Uint8Array): boolean {
-    return isInAnyRange(key, this.#deleted);
-  }
-
-  /** Returns the parts of a range that no range delete covers. Only their stored keys can affect a read. */
-  keptParts(range: KeyRange): readonly KeyRange[] {
-    return subtractRanges(range, this.#deleted);
-  }
-
-  toSteps(): CommitStep[] {
-    const steps: CommitStep[] = this.list().flatMap(({ key, write }) =>
-      this.isCleared(key) ? [] : toStep(key, write),
-    );
-    for (const range of this.#deleted) {
-      let rest: KeyRange | null = range;
-      for (const { key, write } of this.list([range]).toSorted(inKeyOrder)) {
-        if (write.type === 'delete') continue;
-        const gap = rest && rangeAfter(rest, key, true);
-        const put = toStep(key, withoutStoredValue(write));
-        steps.push(gap === null ? put : [deleteStep(gap), put]);
-        rest = rangeAfter(range, key, false);
-      }
-      if (rest !== null) steps.push(deleteStep(rest));
-    }
-    return steps;
-  }
-}
-
-function inKeyOrder(a: Pick<KeyWrite, 'key'>, b: Pick<KeyWrite, 'key'>): number {
-  return compareKeys(a.key, b.key);
-}
-
-export function deleteStep(target: KeyRange): Extract<Operation, { type: 'delete' }> {
-  return { type: 'delete', target, ...PLAIN };
-}
-
-/** Turns the increment of a deleted counter into a put, because the cluster would add to the stored value. */
-function withoutStoredValue(write: BufferedWrite): BufferedWrite {
-  if (write.type !== 'increment') return write;
-  return { type: 'put', value: new TextEncoder().encode(`${write.by}`), options: { ttlMs: write.ttlMs } };
-}
-
-function toStep(key: Uint8Array, write: BufferedWrite): Step {
-  switch (write.type) {
-    case 'put':
-      return { type: 'put', key, value: write.value, ...PLAIN, ...toLifetimeFields(write.options) };
-    case 'delete':
-      return deleteStep({ start: key, end: null });
-    case 'increment':
-      return { type: 'increment', key, by: write.by, ...toTtlField(write) };
-  }
-}
-
-function setAndIncrementError(key: string): QuorateError {
-  return invalidArgumentError(`"${key}" is both set and incremented in one transaction`);
+function setAndIncrementError(key: Key): QuorateError {
+  const shown = typeof key === 'string' ? key : keyText(key);
+  return invalidArgumentError(`"${shown}" is both set and incremented in one transaction`);
 }

@@ -12,9 +12,9 @@ interface SplitStep<Step> {
   readonly otherwise: readonly [];
 }
 
-export function splitStep<Step>(
-  parts: readonly KeyRange[],
-  stepFor: (part: KeyRange) => Step,
+export function splitStep<Step, Part = KeyRange>(
+  parts: readonly Part[],
+  stepFor: (part: Part) => Step,
 ): Step | SplitStep<Step> {
   const steps = parts.map(stepFor);
   const [only] = steps;

@@ -1,5 +1,5 @@
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
+import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import {
   checkDuration,
@@ -239,7 +239,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<void> {
     if (typeof revision === 'object') {
-      checkReadHasNoOptions(options);
+      checkArgumentCount(arguments, 1);
       return await this.waitFor(undefined, revision);
     }
     const given = optionsOfRead('call', options);

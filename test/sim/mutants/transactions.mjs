@@ -1,5 +1,6 @@
 const RANGE_READS = 'src/client/keyspace/range-reads.ts';
 const TRANSACT = 'src/client/keyspace/transact.ts';
+const WRITE_BUFFER = 'src/client/keyspace/write-buffer.ts';
 const SERIALIZABLE = 'a transaction commits only if its reads still hold';
 const SNAPSHOT = 'a transaction reads one current snapshot';
 const BOTH_COMPARISONS =
@@ -90,7 +91,7 @@ export const TRANSACTIONS = [
   {
     name: 'transact-range-delete-skips-gap',
     effect: 'A put into a deleted range preserves the stored keys that sort before it.',
-    file: TRANSACT,
+    file: WRITE_BUFFER,
     find: 'gap === null ? put : [deleteStep(gap), put]',
     replace: 'put',
     detector: violates('a commit has the effect of its writes in call order'),
@@ -98,7 +99,7 @@ export const TRANSACTIONS = [
   {
     name: 'transact-reads-deleted-range',
     effect: 'A scan or count returns keys of a range that its transaction has deleted.',
-    file: TRANSACT,
+    file: WRITE_BUFFER,
     find: 'return subtractRanges(range, this.#deleted);',
     replace: 'return [range];',
     detector: violates(SERIALIZABLE),

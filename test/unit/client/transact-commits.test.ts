@@ -235,3 +235,28 @@ test.each([
     expect(error).toEqual(expect.objectContaining({ code: 'CONFLICT', details }));
   });
 });
+
+test('the search for the conflict among 128 comparisons sends two reads', async () => {
+  await withStore([], async (db, store) => {
+    store.beforeWrite = () => {
+      store.put('n/k127', '');
+      store.queries.length = 0;
+    };
+    const error = await errorOf(db, (tx) => tx.getMany(numbered('k', 128)));
+    expect(error).toMatchObject({ code: 'CONFLICT', details: { key: 'n/k127' } });
+    expect(store.queries).toHaveLength(2);
+  });
+});
+
+test("an unanswered search for the conflict does not wait for the client's timeout", {
+  tags: ['long'],
+  timeout: 10_000,
+}, async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url, { timeoutMs: 600_000 });
+  store.beforeWrite = () => {
+    store.put('n/a', '');
+    store.scheduleReadResponse = () => {};
+  };
+  expect(await errorOf(db, (tx) => tx.getMany(['a', 'b']))).toMatchObject({ code: 'CONFLICT' });
+});

@@ -87,7 +87,7 @@ export interface WatchAttachment {
   /** True if the watch moves to a better node after the next complete revision or progress message. */
   isMoving: boolean;
   /** True from a call of `WatchTracker.requestProgress` until the next progress message. */
-  isPolled?: boolean;
+  awaitsProgress?: boolean;
 }
 
 type ProgressMessage = Extract<ServerMessage, { type: 'progress' }>;
@@ -162,7 +162,7 @@ export class OpenWatch {
         reason: `reported progress ${revision} in the middle of revision ${this.#partial.revision}`,
       };
     }
-    if (this.attachment !== null) this.attachment.isPolled = false;
+    if (this.attachment !== null) this.attachment.awaitsProgress = false;
     this.next = Math.max(this.next, revision + 1);
     return { ok: true, value: { watch: this.id, type: 'progress', revision: this.next - 1 } };
   }
