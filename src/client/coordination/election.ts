@@ -228,15 +228,19 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * Yields the current leader, and then each new leader. Also yields when the leader changes its value with
    * `proclaim`. The loop ends when the client is closed.
    *
+   * Yields `undefined` when there is no leader, also at the start, but not when a waiting candidate takes
+   * over directly. If changes were compacted before the loop received them, it skips to the current state.
+   *
    * @param options - The timeout for starting to observe, and a signal that ends the loop.
    */
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
-  ): AsyncGenerator<Entry<Out>, void, undefined> {
+  ): AsyncGenerator<Entry<Out> | undefined, void, undefined> {
     checkOptionNames('call', options);
     // The timeout applies only to the first watch.
     const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
-    for (let yieldedRevision = 0, limits = options; ; limits = resumed) {
+    let yielded: { readonly leader: Entry<Out> | undefined } | null = null;
+    for (let limits = options; ; limits = resumed) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its
       // position.
       const candidates = new Map<string, Entry<Out>>();
@@ -248,8 +252,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
             else candidates.set(key, entry);
           }
           const [leader] = candidates.values();
-          if (leader === undefined || leader.modRevision === yieldedRevision) continue;
-          yieldedRevision = leader.modRevision;
+          if (yielded !== null && yielded.leader?.modRevision === leader?.modRevision) continue;
+          yielded = { leader };
           yield leader;
         }
         return;

@@ -95,7 +95,7 @@ test('a leader, an observer, a worker and a cache continue in the recovered clus
   // No renewal comes during the test, so only the switch can end the lease.
   const options = { ttlMs: 600_000 };
   const observe = async (): Promise<void> => {
-    for await (const leader of election.observe()) seen.observed = leader.createRevision;
+    for await (const leader of election.observe()) seen.observed = leader?.createRevision ?? 0;
   };
   await using cache = await db.cache({ prefix: 'config/' });
   const loops = Promise.all([

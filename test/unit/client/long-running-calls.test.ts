@@ -41,7 +41,9 @@ const CALLS: Readonly<Record<string, LongRunningCall>> = {
     returnsHandle: true,
   },
   observe: {
-    run: (db, signal, act) => each(db.election('e').observe({ signal }), act),
+    run: async (db, signal, act) => {
+      for await (const leader of db.election('e').observe({ signal })) if (leader !== undefined) act();
+    },
     trigger: async (other) => await (await other.election('e').campaign('')).resign(),
   },
   lead: {
