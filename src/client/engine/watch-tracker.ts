@@ -258,6 +258,7 @@ export class WatchTracker {
       link.watchesMoveAt = null;
       return;
     }
+    if (link.view.leader === null) moveAwaitedWatches(link);
     link.watchesMoveAt ??= now + WATCH_MOVE_DELAY_MS + Math.floor(this.#random() * WATCH_MOVE_JITTER_MS);
     if (now < link.watchesMoveAt) {
       this.#nextMoveAt = Math.min(this.#nextMoveAt, link.watchesMoveAt);
@@ -382,6 +383,16 @@ export class WatchTracker {
     for (const { retryAt } of this.#waiting) if (retryAt > now) wakeAt = Math.min(wakeAt, retryAt);
     for (const { deadline } of this.#unaccepted) wakeAt = Math.min(wakeAt, deadline);
     return wakeAt;
+  }
+}
+
+/**
+ * Moves the watches that `cache.waitFor` is waiting for after their next progress message, without the usual
+ * delay. A node without a leader receives no changes, so the call would be blocked for that whole delay.
+ */
+function moveAwaitedWatches(link: NodeConnection): void {
+  for (const { attachment } of link.watches.values()) {
+    if (attachment?.awaitsProgress === true) attachment.isMoving = true;
   }
 }
 

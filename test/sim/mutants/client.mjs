@@ -239,8 +239,8 @@ export const CLIENT = [
     effect:
       'A watch that has failed over to another site stays there, and gets every change a round trip late.',
     file: 'src/client/engine/watch-tracker.ts',
-    find: 'attachment.isMoving = true;',
-    replace: '',
+    find: 'continue;\n      attachment.isMoving = true;',
+    replace: 'continue;\n      ',
     detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
   {

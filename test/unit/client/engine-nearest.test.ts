@@ -201,6 +201,25 @@ test('a near node without a leader is avoided until it has one again', () => {
   expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
 });
 
+test.each([
+  { leaderless: ['b:1'], node: 'n1' },
+  { leaderless: ['a:1', 'b:1', 'c:1'], node: 'n2' },
+])('with no leader at $leaderless, an awaited watch of n2 uses $node at once', ({ leaderless, node }) => {
+  const sites = new Sites([80, 0.5, 200]);
+  const { fixture } = sites;
+  const awaited = fixture.watch({ progressMs: 60_000 });
+  const nodeOfOtherWatch = sites.watch();
+  sites.pass(1_000);
+  for (const address of leaderless) fixture.receive(address, newLeader(1, null));
+  fixture.engine.watches.requestProgress(awaited);
+  fixture.drain();
+  sites.pass(10);
+  expect([fixture.engine.watches.status(awaited, fixture.now)?.node, nodeOfOtherWatch()]).toEqual([
+    node,
+    'n2',
+  ]);
+});
+
 test('a near node that returns with old data is avoided until it has caught up', () => {
   const sites = new Sites([80, 0.5, 200]);
   const node = sites.watch();
