@@ -46,7 +46,7 @@ export type {
   TransactOptions,
   TtlOptions,
 } from './arguments/options.ts';
-export type { Range, RangeBounds } from './arguments/ranges.ts';
+export type { DeleteRange, Range, RangeBounds } from './arguments/ranges.ts';
 export type { StandardSchema } from './arguments/schema.ts';
 export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
 export type { DecodedValue, Value } from './arguments/values.ts';

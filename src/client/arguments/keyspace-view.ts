@@ -12,8 +12,8 @@ import { Entry, type EntrySource } from './entry.ts';
 import { type BoundedRange, hiddenRangesOf, visibleSubranges } from './internal-keys.ts';
 import type { Key } from './keys.ts';
 import { keyBytes, keyText, rangeBoundBytes } from './keys.ts';
-import type { Range } from './ranges.ts';
-import { keyOrRangeToWire, rangeAfter, toKeyRange } from './ranges.ts';
+import type { DeleteRange, Range } from './ranges.ts';
+import { checkDeleteEnd, keyOrRangeToWire, rangeAfter, toKeyRange } from './ranges.ts';
 import type { Value } from './values.ts';
 import { valueBytes } from './values.ts';
 
@@ -117,6 +117,13 @@ export class KeyspaceView<In, Out> {
   /** Returns the parts of `target` around the internal keys that it leaves out. */
   parts(target: Key | Range): readonly KeyRange[] {
     return visibleSubranges(this.target(target), this.hiddenIn(target));
+  }
+
+  /** Returns the same as `parts`, but rejects a range whose `end` is missing or empty. */
+  partsToDelete(target: Key | DeleteRange): readonly KeyRange[] {
+    const parts = this.parts(target);
+    checkDeleteEnd(target);
+    return parts;
   }
 
   /** Returns the keys of a range that follow a pagination cursor; null if there are none. */

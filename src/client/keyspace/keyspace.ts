@@ -39,7 +39,7 @@ import type {
   TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import type { Range } from '../arguments/ranges.ts';
+import type { DeleteRange, Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
@@ -287,10 +287,11 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param target - A single key, or a range.
    * @param options - Conditions (only for a single key) and a fencing token.
    * @throws
+   * - `INVALID_ARGUMENT` if a range has a `start`, and its `end` is missing or empty.
    * - `CONFLICT` if a condition such as `ifRevision` does not hold.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
-  async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
+  async delete(target: Key | DeleteRange, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkArguments('delete', arguments, 2);
     this.#calls.checkOutsideTransact('delete', 'tx.delete');
     const fenced = toFenceField(options, this.#view);
@@ -300,7 +301,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
       ...fenced,
     } as const;
-    const operation = splitStep(this.#view.parts(target), (part) => ({ ...fields, target: part }));
+    const operation = splitStep(this.#view.partsToDelete(target), (part) => ({ ...fields, target: part }));
     const response = this.#calls
       .write(options, operation)
       .then((written) =>

@@ -40,7 +40,7 @@ import type { Key } from '../arguments/keys.ts';
 import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
 import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
-import type { Range } from '../arguments/ranges.ts';
+import type { DeleteRange, Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
@@ -387,7 +387,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * transaction's earlier writes in the range, and later calls find the range empty until they write to it.
    *
    * @param target - A single key, or a range. A range excludes the keys of locks and queues by default.
-   * @throws `INVALID_ARGUMENT` if `target` is a key that this transaction has incremented.
+   * @throws `INVALID_ARGUMENT` if `target` is a key that this transaction has incremented, or a range with a
+   *   `start` whose `end` is missing or empty.
    * @example
    * ```ts
    * await db.transact((tx) => {
@@ -396,11 +397,11 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * });
    * ```
    */
-  delete(target: Key | Range): void {
+  delete(target: Key | DeleteRange): void {
     checkArgumentCount(arguments, 1);
     if (typeof target === 'string' || isBytes(target)) return this.#bufferWrite(target, { type: 'delete' });
     this.#attempt.checkOpen();
-    for (const part of this.#visibleParts(target)) this.#attempt.writes.deleteRange(part);
+    for (const part of this.#view.partsToDelete(target)) this.#attempt.writes.deleteRange(part);
   }
 
   /**

@@ -150,7 +150,8 @@ function toKeyStep(step: KeyStep<unknown>, view: AnyView): WireStep {
   }
   if ('delete' in step) {
     const fields = toPutDeleteOptionFields(step, view);
-    return splitStep<WireStep>(view.parts(step.delete), (target) => ({ type: 'delete', target, ...fields }));
+    const parts = view.partsToDelete(step.delete);
+    return splitStep<WireStep>(parts, (target) => ({ type: 'delete', target, ...fields }));
   }
   if ('increment' in step) {
     const by = checkAmount(step.by ?? 1);

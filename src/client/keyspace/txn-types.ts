@@ -14,7 +14,7 @@ import type {
   SequentialOption,
   TtlOptions,
 } from '../arguments/options.ts';
-import type { Range, RangeBounds } from '../arguments/ranges.ts';
+import type { DeleteRange, Range, RangeBounds } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 
@@ -177,7 +177,7 @@ export interface PutStep<In = Value>
 /** Deletes keys in a transaction. Its result is a {@link DeleteResult}. */
 export interface DeleteStep extends KeyConditions, FenceOptions {
   /** The key or range to delete. Conditions are allowed only for a single key. */
-  readonly delete: Key | Range;
+  readonly delete: Key | DeleteRange;
   /**
    * Requires that the key exists.
    *

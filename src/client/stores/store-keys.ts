@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { Range } from '../arguments/ranges.ts';
+import type { DeleteRange } from '../arguments/ranges.ts';
 import type { Namespace } from '../namespace.ts';
 
 /** Far below the key size limit, because visitors choose these names and nodes keep all keys in memory. */
@@ -43,7 +43,7 @@ export function storeKey(name: string | number): string {
 }
 
 /** Deletes a key or a range, and returns whether any key existed. */
-export async function deleteKeys(db: Namespace, target: string | Range): Promise<boolean> {
+export async function deleteKeys(db: Namespace, target: string | DeleteRange): Promise<boolean> {
   return (await db.outsideTransaction(() => db.delete(target))).deleted > 0;
 }
 

@@ -39,6 +39,15 @@ test('txn reads JSON from standard input and prints a result for each step', asy
   );
 });
 
+test.for([undefined, null, '', { b64: '' }])('txn rejects a range delete whose end is %j', async (end) => {
+  await using store = await StoreNode.start();
+  store.put('orders/1', '1');
+  const { revision } = store;
+  const { err } = await quorate(store, 'txn', JSON.stringify({ do: [{ delete: { start: 'logs/', end } }] }));
+  expect(err).toContain('a range delete requires "end"');
+  expect(store.revision).toBe(revision);
+});
+
 test('compact without a revision removes the whole history, including the last replaced values', async () => {
   await using store = await StoreNode.start();
   await quorate(store, 'txn', '{"do":[{"put":"a","value":"x"}]}');

@@ -62,8 +62,8 @@ test('delete takes a key, a prefix or a range', async () => {
   expect(result.previous.map((entry) => entry.key)).toEqual(['a']);
   await db.delete({ prefix: 'a' });
   await db.delete({ start: 'a', end: 'c' });
-  await db.delete({ start: 'a', includeInternal: true });
-  expect(node.writes.map((message) => rangeOf(operationOf(message)))).toEqual(['a', 'a..b', 'a..c', 'a..']);
+  await db.delete({ prefix: '', includeInternal: true });
+  expect(node.writes.map((message) => rangeOf(operationOf(message)))).toEqual(['a', 'a..b', 'a..c', '..']);
 });
 
 function rangeOf(operation: Operation): string {

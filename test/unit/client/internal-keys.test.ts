@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { connect, type Db, type Entry, type Range } from '../../../src/client/index.ts';
+import { connect, type Db, type DeleteRange, type Entry } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
 
 const ALL = { prefix: '' };
@@ -23,9 +23,9 @@ async function keysOf(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<
   return keys;
 }
 
-test.each<[Range, readonly string[]]>([
+test.each<[DeleteRange, readonly string[]]>([
   [ALL, OWN],
-  [{ start: '~home' }, OWN.slice(2)],
+  [{ start: '~home', end: Uint8Array.of(0xff) }, OWN.slice(2)],
   [{ start: 'a', end: '~lock/y' }, OWN.slice(0, 4)],
   [{ ...ALL, includeInternal: true }, EVERY],
   [{ prefix: '~' }, EVERY.slice(1, -1)],

@@ -61,10 +61,16 @@ test('misspelled properties of a transaction step do not compile', () => {
   expectTypeOf<Misplaced>().not.toExtend<TakenFor<Misplaced>>();
 });
 
-test('a range is a prefix, or a start with or without an end', () => {
+test('a range is a prefix, or a start with an end that only reads may omit', () => {
   expectTypeOf<[{ prefix: string }]>().toExtend<Takes<'scan'>>();
   expectTypeOf<[{ start: Uint8Array; end: string }]>().toExtend<Takes<'scan'>>();
-  expectTypeOf<[{ start: string }]>().toExtend<Takes<'delete'>>();
+  expectTypeOf<[{ start: string }]>().toExtend<Takes<'scan'>>();
+  expectTypeOf<[{ start: string; end: string }]>().toExtend<Takes<'delete'>>();
+  expectTypeOf<[{ start: string }]>().not.toExtend<Takes<'delete'>>();
+  type MaybeUnbounded = { start: string; end: string | undefined };
+  expectTypeOf<[MaybeUnbounded]>().not.toExtend<Takes<'delete'>>();
+  expectTypeOf<[MaybeUnbounded]>().not.toExtend<Parameters<sdk.Transaction['delete']>>();
+  expectTypeOf<{ delete: MaybeUnbounded }>().not.toExtend<TxnStep>();
   expectTypeOf<[string]>().toExtend<Takes<'delete'>>();
   expectTypeOf<[string]>().not.toExtend<Takes<'scan'>>();
   expectTypeOf<[{ end: string }]>().not.toExtend<Takes<'delete'>>();

@@ -59,7 +59,7 @@ async function callTransaction(tx: Transaction, call: Call, value: string): Prom
   if (method === 'count') return await tx.count(range);
   if (method === 'scan') return await pairsOf(tx.scan(range, { limit, reverse }));
   if (method === 'put') return tx.put(key, value);
-  return tx.delete(method === 'delete' ? key : range);
+  return tx.delete(method === 'delete' ? key : { ...range, end: range.end ?? '\x7f' });
 }
 
 // Guarantees: READ-5
@@ -166,7 +166,7 @@ test('a range delete is rejected after the transaction, and with a misspelled fi
   await withStore([], async (db) => {
     const finished = await db.transact((tx) => tx);
     expect(() => finished.delete(ALL)).toThrow('already finished');
-    const misspelled = { start: 'a', ned: 'b' };
+    const misspelled = { start: 'a', end: 'b', ned: 'c' };
     await expect(db.transact((tx) => tx.delete(misspelled))).rejects.toThrow('{ ned }');
   });
 });

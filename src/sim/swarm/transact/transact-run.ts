@@ -141,7 +141,7 @@ export class TransactRun extends OperatorScenario {
     tx.put(RECEIPT_KEY, id);
     if (draws.chance(12)) {
       const deleted = { start: draws.pick(KEYS), end: draws.pick([...KEYS, undefined]) };
-      tx.delete(deleted);
+      tx.delete({ ...deleted, end: deleted.end ?? Uint8Array.of(0xff) });
       steps.push({ deleted });
       if (draws.chance(30)) return;
     }

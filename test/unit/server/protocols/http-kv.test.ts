@@ -85,6 +85,7 @@ test.each([
   ['PUT', 'a?ttlMs=5&keepTtl', 'a time to live together with keepTtl'],
   ['PUT', 'a?ifVersion=9007199254740993', 'a version that is too large'],
   ['DELETE', 'a?prefix=b', 'a prefix together with a key'],
+  ['DELETE', 'a?end=', 'a range end'],
   ['GET', 'a?atRevision=0', 'a revision below the first'],
   ['GET', 'a?minRevision=-1', 'a negative revision'],
   ['GET', '?limit=-1', 'a negative limit'],
