@@ -6,7 +6,7 @@ const db = await connect(process.argv[2] ?? 'quorate://127.0.0.1:7400,127.0.0.1:
 for (;;) {
   try {
     // The first request of a window creates the counter, which expires a second later.
-    const { value } = await db.increment('limits/api', 1, { ttlMs: 1_000 });
+    const { value } = await db.increment('limits/api', 1, { ttlMs: 1_000, timeoutMs: 5_000 });
     console.log(value <= 5n ? 'passed' : 'rejected');
   } catch (error) {
     if (!QuorateError.is(error) || !(error.retryable || error.code === 'SESSION_EXPIRED')) throw error;

@@ -6,6 +6,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../src/client/index.ts';
+import { RateLimitStore } from '../../src/client/stores/express-rate-limit/index.ts';
 import { startTestCluster } from '../../src/testing/index.ts';
 
 const CALLS = 100_000;
@@ -29,5 +30,28 @@ test.for(Object.entries(KINDS))(
     await Promise.all(Array.from({ length: CALLS }, (_, at) => call(db, `key/${at}`)));
     expect([lock.lost.aborted, job.lost.aborted]).toEqual([false, false]);
     await job.done();
+  },
+);
+
+test('200,000 concurrent puts succeed', { timeout: 180_000 }, async () => {
+  const length = 200_000;
+  await using cluster = await startTestCluster({ nodes: 3 });
+  await using db = await connect(cluster.url, { timeoutMs: 3_000 });
+  await Promise.all(Array.from({ length }, (_, at) => db.put(`key/${at}`, '1')));
+  expect(await db.count({ prefix: 'key/' })).toBe(length);
+});
+
+test.for([{}, { timeoutMs: 3_000 }, { timeoutMs: 3_000, lazy: true }])(
+  '5,000 concurrent limiter calls are all counted on a cold and a warm client with %j',
+  { timeout: 60_000 },
+  async (options) => {
+    const length = 5_000;
+    await using cluster = await startTestCluster({ nodes: 3 });
+    await using db = await connect(cluster.url, options);
+    const limits = new RateLimitStore(db);
+    for (const key of ['cold', 'warm']) {
+      await Promise.all(Array.from({ length }, () => limits.increment(key)));
+      expect(await limits.get(key)).toMatchObject({ totalHits: length });
+    }
   },
 );

@@ -40,6 +40,7 @@ import type {
   TransactOptions,
 } from '../arguments/options.ts';
 import type { DeleteRange, Range } from '../arguments/ranges.ts';
+import { START_DEADLINE } from '../arguments/start-deadline.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
@@ -103,6 +104,17 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   /** @internal */
   get [VIEW_PROPERTY](): KeyspaceView<In, Out> {
     return this.#view;
+  }
+
+  /**
+   * Starts the client's `timeoutMs` as a deadline. The returned function gives the options for the next
+   * request, and throws `TIMEOUT` once the deadline has passed.
+   *
+   * @internal
+   */
+  [START_DEADLINE](): () => { readonly timeoutMs: number } {
+    const remaining = this.#calls.deadline({ timeoutMs: this.#calls.limits(NO_OPTIONS).timeoutMs });
+    return () => ({ timeoutMs: Math.ceil(remaining().timeoutMs) });
   }
 
   /**

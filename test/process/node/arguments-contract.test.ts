@@ -169,6 +169,7 @@ const API: Readonly<Record<string, Subject>> = {
   },
   db: {
     target: db,
+    internal: ['~startDeadline'],
     methods: {
       put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
       outsideTransaction: [[noop]],

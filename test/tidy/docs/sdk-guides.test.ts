@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { VIEW_PROPERTY } from '../../../src/client/arguments/keyspace-view.ts';
+import { START_DEADLINE } from '../../../src/client/arguments/start-deadline.ts';
 import { Db } from '../../../src/client/db.ts';
 import { Keyspace } from '../../../src/client/keyspace/keyspace.ts';
 import { Namespace } from '../../../src/client/namespace.ts';
@@ -15,7 +16,7 @@ test('each method of the SDK is called in a guide', () => {
   );
   const expected = [
     ...FIELDS,
-    ...new Set(methods.filter((name) => name !== 'constructor' && name !== VIEW_PROPERTY)),
+    ...new Set(methods.filter((name) => !['constructor', VIEW_PROPERTY, START_DEADLINE].includes(name))),
   ];
   const guides = textFiles('docs/guide').filter(({ text }) => text.includes('```ts'));
   const called = new Set(guides.flatMap(({ text }) => text.match(/(?<=\.)\w+(?=(?:\.\w+)?\()/gu) ?? []));

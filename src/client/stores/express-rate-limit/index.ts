@@ -1,7 +1,7 @@
 /** `quorate/express-rate-limit`: a store for rate limits that all instances of an application share. */
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
-import { clampTtl, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
+import { clampTtl, deadlineOptions, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
 
 /** The options of a {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
@@ -24,7 +24,8 @@ export interface RateLimitWindow {
 
 /**
  * A store for `express-rate-limit`, with fixed windows. Each client has one counter, which its first request
- * creates and which expires after `windowMs`.
+ * creates and which expires after `windowMs`. The client's `timeoutMs` is the deadline of every call except
+ * `resetAll`.
  *
  * @example
  * ```ts
@@ -67,7 +68,10 @@ export class RateLimitStore {
    */
   async increment(key: string | number): Promise<RateLimitWindow> {
     const { value, remainingMs } = await this.#counters.outsideTransaction(() =>
-      this.#counters.increment(storeKey(key), 1, { ttlMs: this.#windowMs }),
+      this.#counters.increment(storeKey(key), 1, {
+        ttlMs: this.#windowMs,
+        ...deadlineOptions(this.#counters),
+      }),
     );
     return toWindow(value, remainingMs);
   }
@@ -78,7 +82,9 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async get(key: string | number): Promise<RateLimitWindow | undefined> {
-    const entry = await this.#counters.outsideTransaction(() => this.#counters.get(storeKey(key)));
+    const entry = await this.#counters.outsideTransaction(() =>
+      this.#counters.get(storeKey(key), deadlineOptions(this.#counters)),
+    );
     return entry && toWindow(entry.text(), entry.remainingMs);
   }
 
@@ -93,13 +99,16 @@ export class RateLimitStore {
     try {
       // The window may have ended since the request was counted, and the next one must not start below zero.
       await this.#counters.outsideTransaction(() =>
-        this.#counters.txn({
-          when: [
-            { key: counter, operator: '>', version: 0 },
-            { key: counter, operator: '!=', value: '0' },
-          ],
-          do: [{ increment: counter, by: -1 }],
-        }),
+        this.#counters.txn(
+          {
+            when: [
+              { key: counter, operator: '>', version: 0 },
+              { key: counter, operator: '!=', value: '0' },
+            ],
+            do: [{ increment: counter, by: -1 }],
+          },
+          deadlineOptions(this.#counters),
+        ),
       );
     } catch {
       // Older versions of the limiter do not handle a rejection here, so it would crash the process.
@@ -112,7 +121,7 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async resetKey(key: string | number): Promise<void> {
-    await deleteKeys(this.#counters, storeKey(key));
+    await deleteKeys(this.#counters, storeKey(key), deadlineOptions(this.#counters));
   }
 
   /** Ends the current windows of all clients. */

@@ -6,9 +6,10 @@
 import { type SessionData, Store } from 'express-session';
 
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';
+import { START_DEADLINE } from '../../arguments/start-deadline.ts';
 import type { Namespace } from '../../namespace.ts';
 import { type NewRecord, readRecord, scanRecords, whenGeneration, writeRecord } from '../records.ts';
-import { deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
+import { deadlineOptions, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
 
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -37,7 +38,8 @@ const TOUCH_TOLERANCE_MS = 1_000;
 
 /**
  * A store for `express-session` and `@fastify/session`. Each session is one key, and expires with its cookie.
- * Every method returns a promise, and also accepts a callback.
+ * Every method returns a promise, and also accepts a callback. The client's `timeoutMs` is the deadline of
+ * every call for a single session.
  *
  * @example
  * ```ts
@@ -70,7 +72,7 @@ export class SessionStore extends Store {
    */
   override get(id: string, done?: SessionCallback<SessionData | null>): Promise<SessionData | null> {
     return withCallback(done, async () => {
-      const record = await readRecord(this.#sessions, id);
+      const record = await readRecord(this.#sessions, id, deadlineOptions(this.#sessions));
       return record === undefined ? null : toSession(record);
     });
   }
@@ -84,7 +86,7 @@ export class SessionStore extends Store {
    */
   override set(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await writeRecord(this.#sessions, this.#toRecord(id, session));
+      await writeRecord(this.#sessions, this.#toRecord(id, session), [], deadlineOptions(this.#sessions));
     });
   }
 
@@ -100,7 +102,8 @@ export class SessionStore extends Store {
   compareAndSet(id: string, generation: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
       const record = this.#toRecord(id, session);
-      if (await writeRecord(this.#sessions, record, whenGeneration(id, generation))) return;
+      const when = whenGeneration(id, generation);
+      if (await writeRecord(this.#sessions, record, when, deadlineOptions(this.#sessions))) return;
       throw Object.assign(new Error('the session no longer exists'), { code: 'ENOENT' });
     });
   }
@@ -116,14 +119,15 @@ export class SessionStore extends Store {
   override touch(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
       const expiresAt = this.#expiryOf(session);
+      const remaining = this.#sessions[START_DEADLINE]();
       // A conflicting write sets an expiry too. Giving up is therefore safe: the result is the same as if
       // this touch had come just before that write.
       for (let attempt = 0; attempt < MAX_TOUCH_ATTEMPTS; attempt += 1) {
-        const record = await readRecord(this.#sessions, id);
+        const record = await readRecord(this.#sessions, id, remaining());
         if (record === undefined) return;
         if (attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS) return;
         const unchanged = { key: storeKey(id), modRevision: record.modRevision };
-        if (await writeRecord(this.#sessions, { ...record, expiresAt }, [unchanged])) return;
+        if (await writeRecord(this.#sessions, { ...record, expiresAt }, [unchanged], remaining())) return;
       }
     });
   }
@@ -136,7 +140,7 @@ export class SessionStore extends Store {
    */
   override destroy(id: string, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await deleteKeys(this.#sessions, storeKey(id));
+      await deleteKeys(this.#sessions, storeKey(id), deadlineOptions(this.#sessions));
     });
   }
 
