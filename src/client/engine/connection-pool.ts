@@ -208,7 +208,7 @@ export class ConnectionPool {
 
   #onClosed(endpoint: EndpointState, failure: QuorateError, now: Millis): void {
     const { phase } = endpoint;
-    const isDrained = phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0;
+    const isDrained = phase.kind === 'open' && phase.link.isDrained(now);
     // Only a handshake rejects for good: the next one may present newer credentials than this connection did.
     if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) {
       endpoint.onClosed(now, this.#random);
@@ -386,9 +386,7 @@ export class ConnectionPool {
 
   #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
     if (link.isDead(now) && !isInGrace) return this.drop(link.connection, pingTimeoutError(link, now), now);
-    // A stale connection is not closed at once, because responses may be waiting unread in its socket.
-    link.leaving ||= link.isStale(now);
-    if (link.leaving && link.inFlight === 0) {
+    if (link.isDrained(now)) {
       this.drop(link.connection, new QuorateError('SHUTTING_DOWN', 'the node is stopping'), now);
     }
   }
@@ -426,7 +424,7 @@ export class ConnectionPool {
   }
 
   #redialUrgency(now: Millis): RedialUrgency {
-    const links = this.#links.filter(({ leaving }) => !leaving);
+    const links = this.#links.filter((link) => !link.leaving && !link.isStale(now));
     if (links.length === 0) return 'high';
     const isServed = links.some((link) => link.view.leader !== null && !link.isSuspect(now));
     const hasMajority = 2 * links.length > this.view.members.length;

@@ -96,8 +96,8 @@ export class NodeConnection {
   /** Until this time new watches avoid the node, because it has rejected or lost one. */
   rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * True if the node has announced its shutdown or is no longer a member, or if the connection is stale. The
-   * connection then gets no new requests, and is closed once it has none in flight.
+   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new
+   * requests, and is closed once it has none in flight.
    */
   leaving = false;
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
@@ -122,7 +122,7 @@ export class NodeConnection {
   /** When the pending ping is estimated to reach the node; null if no ping is outstanding. */
   #pingedAt: Millis | null = null;
   #lastPingAt: Millis;
-  /** When the last request or ping was sent before the connection began to leave. */
+  /** When the last request or ping was sent. On a stale connection, only an answered ping counts. */
   #lastSentAt: Millis;
   /** When the newest request or ping that the node has answered was sent. */
   #answeredSentAt: Millis = Number.NEGATIVE_INFINITY;
@@ -280,9 +280,17 @@ export class NodeConnection {
     return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_TIMEOUT_MS;
   }
 
-  /** Whether the node may have closed the connection as idle (`STALE_CONNECTION_MS`). */
+  /** Whether the node may have closed the connection (`STALE_CONNECTION_MS`). It gets no new requests. */
   isStale(now: Millis): boolean {
     return now - this.#lastSentAt >= STALE_CONNECTION_MS;
+  }
+
+  /**
+   * Whether the connection has no further use. Even a stale one waits for its requests in flight, because their
+   * responses may be unread in its socket.
+   */
+  isDrained(now: Millis): boolean {
+    return this.inFlight === 0 && (this.leaving || this.isStale(now));
   }
 
   /** Whether a request in flight, or its response, may be waiting behind other data in the socket. */
@@ -305,7 +313,7 @@ export class NodeConnection {
     // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
     this.#pingedAt = now + bytesAboveInstantUpload(this.#bytes) / this.#uploadBytesPerMs;
     this.#lastPingAt = now;
-    if (!this.leaving) this.#lastSentAt = now;
+    if (!this.isStale(now)) this.#lastSentAt = now;
     this.#nonce += 1;
     return this.#nonce;
   }
@@ -314,6 +322,7 @@ export class NodeConnection {
   onPong(nonce: number, now: Millis): void {
     if (nonce !== this.#nonce) return;
     this.roundTrip.addPing(now - this.#lastPingAt);
+    this.#lastSentAt = Math.max(this.#lastSentAt, this.#lastPingAt);
     this.#answeredSentAt = Math.max(this.#answeredSentAt, this.#lastPingAt);
   }
 

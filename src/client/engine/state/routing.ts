@@ -9,7 +9,7 @@ import { mayApplyTwice, type PendingRequest } from './request.ts';
 
 /** The connections that requests can use now. Computed anew each time the engine sends queued requests. */
 export interface UsableConnections {
-  /** The usable connections. Excludes nodes that are shutting down, were removed, or have an overdue ping. */
+  /** Excludes stale connections, and nodes that are shutting down, were removed, or have an overdue ping. */
   readonly links: readonly NodeConnection[];
   /** The connection to the leader; null if it is not among `links`. */
   readonly leader: NodeConnection | null;
@@ -27,7 +27,7 @@ export function computeRoutes(
   leaderId: string | null,
   now: Millis,
 ): UsableConnections {
-  const usable = links.filter((link) => !link.leaving && !link.isSuspect(now));
+  const usable = links.filter((link) => !link.leaving && !link.isSuspect(now) && !link.isStale(now));
   const leader = usable.find((link) => link.nodeId === leaderId) ?? null;
   return {
     links: usable,
