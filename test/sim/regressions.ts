@@ -330,6 +330,8 @@ export const REGRESSIONS: readonly Regression[] = [
       [1, 'expensive-requests', 'range comparisons blocked all other clients for seconds'],
       [6, 'expensive-requests', 'almost every put waited for a whole transaction of another client'],
       [6, 'faulty-minority', 'every lost peer link started a grace period, which kept dead leases'],
+      [1, 'paused-clients', 'the first write after a pause failed with SESSION_EXPIRED'],
+      [24, 'paused-clients', 'a write after a pause waited for a handshake that the node had given up'],
     ] as const
   ).map(([seed, kind, found]): Regression => ({ seed, minutes: 0.5, load: 'light', kinds: [kind], found })),
 ];

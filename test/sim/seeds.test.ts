@@ -33,6 +33,7 @@ const EDGES = [
   ...jobs(4_601, 1, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] }),
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
   ...jobs(11, 1, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] }),
+  ...jobs(4_701, 1, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
@@ -55,6 +56,8 @@ const RANGES = jobs(4_501, 4, { minutes: 0.5, load: 'light', kinds: ['range-tran
 const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] });
 /** Lasting faults of a minority. */
 const MINORITY = jobs(2, 4, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] });
+/** Frozen and sleeping clients. */
+const PAUSES = jobs(2, 6, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -66,6 +69,7 @@ const FRESH =
         ...jobs(FRESH_SEED, 10, { minutes: MINUTES, load: 'heavy' }),
         ...jobs(FRESH_SEED + 100, 20, { minutes: MINUTES, protocols: 'all' }),
         ...jobs(FRESH_SEED + 200, 90, { minutes: MINUTES, load: 'light', reads: 'every', expiry: 'often' }),
+        ...jobs(FRESH_SEED + 300, 10, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
       ];
 const LONG = { tags: ['long'] };
 
@@ -170,6 +174,20 @@ test('runs with a faulty minority cover every fleet size, non-voters and a load 
     'failovers of a load balancer',
     'sessions expired with a faulty minority',
     'jobs redelivered with a faulty minority',
+  ];
+  expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+});
+
+test('clients pause beyond the session TTL with pending writes, and miss closes', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...PAUSES)) tally.add(result);
+  const expected = [
+    'freezes beyond the session TTL with pending writes',
+    'sleeps beyond the session TTL with pending writes',
+    'closes missed by paused clients',
+    'outages with paused clients',
+    'unknown writes of paused clients',
+    'not-applied writes of paused clients',
   ];
   expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
 });

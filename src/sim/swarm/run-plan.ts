@@ -2,6 +2,7 @@
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
+import { PauseRun } from './pauses/pause-run.ts';
 import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
@@ -23,6 +24,7 @@ const SCENARIOS = [
   ['fleet', FleetRun],
   ['expensive requests', ExpensiveRun],
   ['faulty minority', MinorityRun],
+  ['paused clients', PauseRun],
 ] as const;
 
 /**

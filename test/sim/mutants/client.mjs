@@ -144,6 +144,19 @@ export const CLIENT = [
     detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
+    name: 'client-sent-write-moves-to-new-session',
+    effect: 'A write that was sent before a pause is retried in the next session, and takes effect twice.',
+    file: 'src/client/engine/request-tracker.ts',
+    find: 'const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);',
+    replace: `if (link.isStale(now)) request.outcomeUnknown = false;
+      const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);`,
+    detector: {
+      simulator: { load: 'light', kinds: ['paused-clients'] },
+      invariant: 'a write of a paused client is applied at most once',
+      firstSeed: 4,
+    },
+  },
+  {
     name: 'client-timeout-says-not-applied',
     effect:
       'A write without a response is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',

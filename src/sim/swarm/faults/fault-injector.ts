@@ -228,6 +228,7 @@ export class SimulatedFaultInjector {
       case 'fleet':
       case 'expensive requests':
       case 'faulty minority':
+      case 'paused clients':
       case 'impaired nodes':
         return true;
     }

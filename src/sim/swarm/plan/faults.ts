@@ -47,6 +47,8 @@ export type FaultSpec =
   | { readonly kind: 'expensive requests' }
   /** Lasting faults of a minority under one leader, in a run of their own (sim/swarm/progress). */
   | { readonly kind: 'faulty minority' }
+  /** Frozen and sleeping clients, in a run of their own (sim/swarm/pauses). */
+  | { readonly kind: 'paused clients' }
   /**
    * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults
    * (generate-impairments.ts).
@@ -347,5 +349,6 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'fleet',
   'expensive requests',
   'faulty minority',
+  'paused clients',
   'impaired nodes',
 ];

@@ -24,6 +24,8 @@ const PERCENT_OF = [
   ['fleet', 15],
   ['expensive requests', 15],
   ['faulty minority', 15],
+  // Runs only if `--faults` names it, so that it adds no time to the recorded seeds.
+  ['paused clients', 0],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -75,7 +77,8 @@ export function generateLifecycleFaults(
       kind === 'range transactions' ||
       kind === 'fleet' ||
       kind === 'expensive requests' ||
-      kind === 'faulty minority'
+      kind === 'faulty minority' ||
+      kind === 'paused clients'
     ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }

@@ -112,6 +112,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'fleet':
     case 'expensive requests':
     case 'faulty minority':
+    case 'paused clients':
     case 'impaired nodes':
       return [];
   }

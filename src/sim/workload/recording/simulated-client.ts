@@ -2,6 +2,7 @@
  * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself
  * never fails, but its connections do.
  */
+import type { Cancel } from '../../../base/clock.ts';
 import { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ClientSocket, Platform, SocketEvents } from '../../../client/requests/platform.ts';
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
@@ -63,6 +64,15 @@ export class ClientHost implements HostProcess {
     return true;
   }
 
+  /** Returns the time of the machine's monotonic clock. */
+  now(): number {
+    return this.#kernel.now();
+  }
+
+  schedule(delayMs: number, task: () => void): Cancel {
+    return this.#kernel.schedule(delayMs, () => this.run(task));
+  }
+
   /**
    * Runs a task at once. Any SDK task may settle a promise, so the simulation kernel must then run promise
    * callbacks.
@@ -100,11 +110,11 @@ function simulatedPlatform(
   random: RandomStream,
 ): Platform {
   return {
-    now: () => kernel.now(),
+    now: () => machine.now(),
     wallNow: () => kernel.now(),
     random: () => random.uint32() / 2 ** 32,
     label: () => machine.host,
-    schedule: (delayMs, run) => kernel.schedule(delayMs, () => machine.run(run)),
+    schedule: (delayMs, run) => machine.schedule(delayMs, run),
     endOfTurn: (run) => void kernel.schedule(0, () => machine.run(run)),
     openSocket: (url, _subprotocol, events) =>
       clientSocket(network.dial(machine, parseEndpoint(url.replace('ws://', ''))), events),

@@ -12,6 +12,8 @@ import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 import { REGRESSIONS } from '../../../sim/regressions.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
+/** The kinds that a seed can get without `--faults`. */
+const DEFAULT_KINDS = FAULT_KINDS.filter((kind) => kind !== 'paused clients');
 
 function kindsOf(plans: readonly RunPlan[]): readonly string[] {
   return [...new Set(plans.flatMap(({ faults }) => faults.map(({ spec }) => spec.kind)))].toSorted();
@@ -35,7 +37,7 @@ describe('a simulation plan', () => {
     const unzoned = plans.filter(({ zoning }) => zoning === null);
     expect(new Set(unzoned.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
     expect(kindsOf(plans)).toEqual(
-      FAULT_KINDS.filter((kind) => !HEAVY_LOAD_FAULT_KINDS.includes(kind)).toSorted(),
+      DEFAULT_KINDS.filter((kind) => !HEAVY_LOAD_FAULT_KINDS.includes(kind)).toSorted(),
     );
     expect(generatePlan(7, { size: 5 }).size).toBe(5);
   });
@@ -49,7 +51,7 @@ describe('a simulation plan', () => {
 
   test('under heavy load has every kind of fault, including those that only matter under load', () => {
     const plans = SEEDS.map((seed) => generatePlan(seed, { load: 'heavy' }));
-    expect(kindsOf(plans)).toEqual(FAULT_KINDS.toSorted());
+    expect(kindsOf(plans)).toEqual(DEFAULT_KINDS.toSorted());
   });
 
   test('that is restricted to certain kinds of faults contains no other kinds', () => {
