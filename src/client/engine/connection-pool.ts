@@ -28,6 +28,7 @@ import {
   MEASURING_PING_INTERVAL_MS,
   QUIET_PING_INTERVAL_MS,
   SEED_TIMEOUT_MS,
+  STALE_CONNECTION_MS,
 } from './rules/timeouts-and-limits.ts';
 import { EndpointState, isPermanentRejection, type RedialUrgency } from './state/endpoint.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
@@ -347,6 +348,10 @@ export class ConnectionPool {
             const message = `handshake timed out after ${endpoint.dialTimeoutMs} ms`;
             endpoint.dialTimeoutMs = Math.min(2 * endpoint.dialTimeoutMs, MAX_DIAL_TIMEOUT_MS);
             this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
+          } else if (now - endpoint.dialedAt >= Math.max(STALE_CONNECTION_MS, endpoint.dialTimeoutMs)) {
+            // The attempt has outlived a pause, in which the node may have closed the connection.
+            const message = 'this process was paused during the handshake';
+            this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
           }
           break;
         case 'open':
@@ -434,6 +439,7 @@ export class ConnectionPool {
   #dial(endpoint: EndpointState, now: Millis): void {
     const connection = this.#nextConnection++;
     endpoint.phase = { kind: 'dialing', connection, deadline: now + endpoint.dialTimeoutMs };
+    endpoint.dialedAt = now;
     this.#byConnection.set(connection, endpoint);
     this.#dials.push({ connection, address: endpoint.address });
   }

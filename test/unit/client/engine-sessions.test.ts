@@ -603,6 +603,24 @@ describe.each([
     expect(fixture.closes).toEqual([2, 3, 1]);
   });
 
+  it('uses a connection again once it has answered a new ping', () => {
+    const fixture = withSession();
+    fixture.submit(READ, 120_000);
+    pause(fixture);
+    const id = fixture.submit(READ);
+    expect(fixture.sentTo('a:1')).not.toContain(`read ${id}`);
+    fixture.receive('a:1', { type: 'pong', nonce: 1, revision: 2 });
+    expect(fixture.sentTo('a:1')).toContain(`read ${id}`);
+  });
+
+  it('abandons handshakes that began before the pause', () => {
+    const fixture = new EngineFixture();
+    fixture.submit({ kind: 'connect' });
+    pause(fixture);
+    fixture.drain();
+    expect(fixture.closes).toEqual([1, 2, 3]);
+  });
+
   it('keeps the session and number of a write that was already sent', () => {
     const fixture = withSession();
     const id = fixture.submit(INCREMENT, 120_000);

@@ -62,11 +62,11 @@ test('the age of a cache counts from when its freshness check was sent, not from
     store.scheduleReadResponse = resolve;
   });
   await db.put('a', 'unheard');
-  wallMs += 600_000;
+  wallMs += 20_000;
   response();
   // Answered after the first request on the same connection.
   await db.put('b', 'unheard');
-  expect(cache.ageMs).toBeGreaterThanOrEqual(600_000);
+  expect(cache.ageMs).toBeGreaterThanOrEqual(20_000);
   expect(cache.get('a')).toBeUndefined();
 });
 

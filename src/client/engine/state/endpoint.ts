@@ -53,6 +53,8 @@ export class EndpointState {
   failure: QuorateError | null = null;
   /** When the client last sent `hello` to this address. */
   helloAt: Millis = 0;
+  /** When the last attempt to connect began. */
+  dialedAt: Millis = 0;
   dialTimeoutMs: Millis = DIAL_TIMEOUT_MS;
   #failures = 0;
   /**
@@ -139,6 +141,7 @@ export class EndpointState {
 
   onHostSlept(sleptMs: Millis): void {
     this.helloAt -= sleptMs;
+    this.dialedAt -= sleptMs;
     if (this.phase.kind === 'open') this.phase.link.onHostSlept(sleptMs);
   }
 
