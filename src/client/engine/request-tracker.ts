@@ -188,6 +188,8 @@ export class RequestTracker {
     if (request === undefined) return;
     const error = withoutStackTrace(() => errorFromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
+    const isBehindDownload = !isWrite(request) && link.isDownloading(now);
+    if (isBehindDownload) request.retriedBehind ??= this.waiting.arrivals;
     // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is
     // pointless. Retry only if time is left, which happens when the node has capped a long timeout at its own
     // maximum, or after progress.
@@ -206,7 +208,7 @@ export class RequestTracker {
     request.bestError = failures.moreInformativeError(request.bestError, error);
     // Prefer another node for the retry, unless the leader is only busy. Another node would forward a write to
     // the leader, and its response to a read would share the same network.
-    const isBusy = isWrite(request) ? error.code === 'OVERLOADED' : link.isDownloading(now);
+    const isBusy = isBehindDownload || (isWrite(request) && error.code === 'OVERLOADED');
     request.avoid = isBusy && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
     const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;

@@ -113,3 +113,18 @@ test('a read that times out at the leader behind a download is retried there', (
   fixture.receive('a:1', readResponse(earlier), failedResponse(id, 'TIMEOUT'));
   expect(trace(fixture, id, 500, FOLLOWERS)).toEqual(['read a:1']);
 });
+
+test('such a read does not time out while the reads that have overtaken it are answered', () => {
+  const fixture = EngineFixture.threeNodes();
+  const read = (): number => fixture.engine.submit(READ, 5_000, fixture.now, null, false);
+  const earlier = read();
+  const id = read();
+  const later = Array.from({ length: 8 }, read);
+  trace(fixture, id, 1_000, FOLLOWERS);
+  fixture.receive('a:1', readResponse(earlier), failedResponse(id, 'TIMEOUT'));
+  for (const each of [...later, id]) {
+    trace(fixture, id, 1_000, FOLLOWERS);
+    fixture.receive('a:1', readResponse(each));
+  }
+  expect(fixture.result(id)).toBe('ok');
+});

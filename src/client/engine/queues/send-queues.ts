@@ -123,7 +123,8 @@ export class SendQueues {
   /** Applies the progress so far to the request's deadline, and returns the deadline. */
   updateDeadline(request: PendingRequest): Millis {
     if (!request.isDeadline) {
-      request.deadline = this.progress.deadlineOf(request.arrival, request.submittedAt, request.timeoutMs);
+      const position = request.retriedBehind ?? request.arrival;
+      request.deadline = this.progress.deadlineOf(position, request.submittedAt, request.timeoutMs);
     }
     return request.deadline;
   }

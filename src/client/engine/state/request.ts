@@ -120,6 +120,11 @@ export interface PendingRequest {
   waitsFor: PendingRequest | null;
   /** A serial number, assigned when the request is first queued. */
   arrival: number;
+  /**
+   * For a read that was retried behind a download: the newest `arrival` at its first such retry. Responses up to
+   * that request count as its progress, because they may now be ahead of it. Otherwise null.
+   */
+  retriedBehind: number | null;
   /** The sort key in every queue: -1 for a renewal, 0 for a worker's request, and otherwise `arrival`. */
   rank: number;
   /**
@@ -164,6 +169,7 @@ export function newRequest(
     isSuperseded: false,
     waitsFor: null,
     arrival: 0,
+    retriedBehind: null,
     rank: 0,
     lane: null,
     before: null,
