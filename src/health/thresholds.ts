@@ -109,7 +109,7 @@ const THRESHOLDS = {
     what: 'delayed expiry',
     value: 3_000,
     unit: 'ms',
-    why: 'An ordinary failover delays expiry by less than a second.',
+    why: 'Ignores short delays. With 50 or more clients, an ordinary failover can exceed it.',
   },
   slowSeconds: {
     what: 'recurring slow commits, slow round trips or overload',
