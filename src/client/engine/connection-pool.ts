@@ -392,7 +392,10 @@ export class ConnectionPool {
   #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
     if (link.isDead(now) && !isInGrace) return this.drop(link.connection, pingTimeoutError(link, now), now);
     if (link.isDrained(now)) {
-      this.drop(link.connection, new QuorateError('SHUTTING_DOWN', 'the node is stopping'), now);
+      const reason = link.leaving
+        ? new QuorateError('SHUTTING_DOWN', 'the node is stopping')
+        : new QuorateError('UNAVAILABLE', 'this process was paused, or its clock has jumped');
+      this.drop(link.connection, reason, now);
     }
   }
 

@@ -20,6 +20,7 @@ import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-po
 import {
   CLEANUP_TIMEOUT_MS,
   MIN_RESEND_DELAY_MS,
+  MOVE_READ_DELAY_MS,
   REVISION_READ_TIMEOUT_MS,
   resendAfterMs,
   serverTimeoutMs,
@@ -52,7 +53,12 @@ import {
 } from './state/request.ts';
 import * as failures from './state/request-errors.ts';
 import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
-import { canResendToOtherNode, chooseConnection, type UsableConnections } from './state/routing.ts';
+import {
+  canResendToOtherNode,
+  chooseConnection,
+  roomForMovedReads,
+  type UsableConnections,
+} from './state/routing.ts';
 
 export class RequestTracker {
   readonly #outbox: FrameBatcher;
@@ -312,9 +318,17 @@ export class RequestTracker {
   resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     if (!this.#retry) return;
     scheduleResends(links, routes.term, this.#open, now);
+    let readRoom = routes.leader?.isDownloading(now) === true ? roomForMovedReads(routes) : Infinity;
     for (const request of this.#open.dueBy(now)) {
       if (request.phase.at !== 'inFlight') continue;
       const { link } = request.phase;
+      if (link === routes.leader && !isWrite(request)) {
+        if (readRoom === 0) {
+          this.#open.setTimer(request, now + MOVE_READ_DELAY_MS);
+          continue;
+        }
+        readRoom -= 1;
+      }
       const mayResend =
         canResendToOtherNode(request, link, routes, now) && (request.skipsBudget || this.#budget.take(now));
       if (!mayResend) {

@@ -241,7 +241,7 @@ test('a busy node that accepts a connection late is not connected to again, whic
   const read = fixture.submit(READ, 60_000);
   fixture.advance(9_999);
   // A pause of this process is added to that.
-  fixture.now += 30_000;
+  fixture.now += 15_000;
   fixture.drain();
   fixture.welcome('a:1');
   expect(fixture.dials).toHaveLength(1);

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { EngineFixture, LARGE_WRITE, READ, RENEWAL, readResponse } from './engine-fixture.ts';
-import { failedResponse } from './scripted-node.ts';
+import { EngineFixture, LARGE_WRITE, READ, RENEWAL, readResponse, WRITE } from './engine-fixture.ts';
+import { failedResponse, putResponse } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'];
 const FOLLOWERS = ['b:1', 'c:1'];
@@ -84,25 +84,28 @@ test('a renewal stays with a leader that answers pings while its disk is slow', 
   expect(trace(fixture, id, 6_500, ALL)).toEqual(['write a:1']);
 });
 
-test('a read behind a download leaves the other connections free for renewals', () => {
+test('reads behind a download move to the followers only as fast as those respond', () => {
   const fixture = EngineFixture.threeNodes();
-  fixture.submit(READ);
-  expect(trace(fixture, fixture.submit(READ), 4_000, FOLLOWERS)).toEqual(['read a:1']);
+  const [first = 0] = Array.from({ length: 100 }, () => fixture.submit(READ));
+  trace(fixture, 0, 1_500, FOLLOWERS);
+  fixture.advance(300);
+  expect(FOLLOWERS.map((address) => fixture.sentTo(address).length)).toEqual([4, 4]);
+  fixture.receive('b:1', readResponse(first));
+  fixture.engine.onBytes(fixture.connection('a:1'), fixture.now);
+  fixture.advance(250);
+  expect(FOLLOWERS.map((address) => fixture.sentTo(address).length)).toEqual([1, 0]);
 });
 
-test('a read leaves the leader once earlier responses have stopped arriving', () => {
+test('a renewal stays with a leader whose slow responses leave no silence for a ping', () => {
   const fixture = EngineFixture.threeNodes();
   trace(fixture, 0, 2_000, ALL);
-  const earlier = [fixture.submit(READ), fixture.submit(READ)];
-  const id = fixture.submit(READ);
-  for (const each of earlier) {
-    fixture.advanceWithPongs(1_000);
-    fixture.receive('a:1', readResponse(each));
-  }
-  fixture.advanceWithPongs(1_000);
-  expect(fixture.sentTo('a:1')).not.toContain(`cancel ${id}`);
-  fixture.advanceWithPongs(1_000);
-  expect(fixture.sentTo('b:1')).toEqual([`read ${id}`]);
+  const earlier = Array.from({ length: 20 }, () => fixture.submit(WRITE, 60_000));
+  const id = fixture.submit(RENEWAL, LEFT_MS);
+  const sent = earlier.flatMap((each) => {
+    fixture.receive('a:1', putResponse(each));
+    return trace(fixture, id, 200, ALL);
+  });
+  expect(sent).toEqual(['write a:1']);
 });
 
 test('a read that times out at the leader behind a download is retried there', () => {

@@ -576,15 +576,13 @@ describe.each([
   ['the process was frozen', (fixture: EngineFixture) => void (fixture.now += 70_000)],
   ['the host has slept', (fixture: EngineFixture) => fixture.engine.onHostSlept(70_000, fixture.now)],
 ])('after %s for longer than the session TTL', (_, pause) => {
-  it('sends a new write on a new connection, and then in a new session', () => {
+  it('sends a new write on a new connection and in a new session', () => {
     const fixture = withSession();
     pause(fixture);
     const id = fixture.submit(INCREMENT);
     expect(fixture.closes).toEqual([1, 2, 3]);
     fixture.welcome('a:1');
     fixture.answerRevisionRead('a:1', 2);
-    expect(writesTo(fixture, 'a:1')).toContain(`${id} 9/2 back 1 increment`);
-    fixture.receive('a:1', expired(id));
     const [open = ''] = writesTo(fixture, 'a:1');
     fixture.receive('a:1', opened(Number.parseInt(open, 10), 10n));
     expect(writesTo(fixture, 'a:1')).toEqual([`${id} 10/1 increment`]);

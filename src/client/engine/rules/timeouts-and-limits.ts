@@ -32,7 +32,7 @@ export const MAX_PING_INTERVAL_MS = 20_000;
 export const STALE_CONNECTION_MS = 29_000;
 /**
  * A connection is congested if nothing that was sent within this time has been answered. A node with a slow
- * disk does not count, because it still answers a ping after each `BUSY_PING_INTERVAL_MS` of silence.
+ * disk does not count, because it still answers the pings that follow a late renewal.
  */
 export const CONGESTED_AFTER_MS: number = 3 * BUSY_PING_INTERVAL_MS;
 /**
@@ -139,6 +139,13 @@ export const RETRY_CAP_MS = 500;
 
 const RESEND_SHARE = 1 / 3;
 export const MIN_RESEND_DELAY_MS = 750;
+/**
+ * While the leader's responses are still arriving, each other node gets at most this many of its reads at a
+ * time, and the rest try again after the delay. If only the path to the leader is slow, the others still drain
+ * the backlog. If the client's own link is slow, their connections stay free for renewals.
+ */
+export const MAX_MOVED_READS = 4;
+export const MOVE_READ_DELAY_MS = 250;
 
 /**
  * Returns how long to wait for a response before resending a request to another node. That is a third of the

@@ -7,7 +7,7 @@
  *   opening ──► rejected   this client identity has too many sessions or may have none; writes are sent without one
  *   opening ──► none      the request failed; the next write tries again
  *   rejected ──► opening   a write arrives after `SESSION_RETRY_DELAY_MS`
- *   open    ──► none      a node reports that the session no longer exists
+ *   open    ──► none      a node reports that the session no longer exists, or a pause has outlasted its TTL
  *
  * The requests that open and renew a session are safe to repeat on any node.
  */
@@ -156,7 +156,7 @@ export class SessionManager {
     this.#renewAt -= sleptMs;
   }
 
-  /** Forgets a session that, according to a node, no longer exists. The next write opens a new session. */
+  /** Forgets a session that has expired. The next write opens a new session. */
   lost(session: bigint): void {
     if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
     this.#state = { kind: 'none' };
@@ -168,6 +168,10 @@ export class SessionManager {
    * due.
    */
   advance(now: Millis, wanted: () => boolean): void {
+    // Only a pause makes a renewal this late, because in an outage each failed renewal schedules the next.
+    // Writes that were already sent keep the old session.
+    const hasOutlivedTtl = now - this.#renewAt >= this.#ttlMs - this.#renewalIntervalMs;
+    if (hasOutlivedTtl && this.current !== null) this.lost(this.current.session);
     const mayOpen =
       this.#state.kind === 'none' || (this.#state.kind === 'rejected' && now >= this.#state.retryAt);
     if (mayOpen && wanted()) this.#open(now);

@@ -341,6 +341,8 @@ export class NodeConnection {
       this.#nonce === 0 ? MEASURING_PING_INTERVAL_MS : MAX_PING_INTERVAL_MS / (hasWatches ? 2 : 1);
     return Math.min(
       isBusy ? busyAt : Math.max(busyAt, this.#renewalLateAt),
+      // Even if responses trickle in, only a pong shows that a late renewal is not stuck in the socket.
+      Math.max(this.#renewalLateAt, this.#lastPingAt + BUSY_PING_INTERVAL_MS),
       this.#lastReceivedAt + maxSilentMs,
       this.#lastPingAt + maxIntervalMs,
     );

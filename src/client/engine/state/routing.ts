@@ -2,6 +2,7 @@
 import type { Millis } from '../../../base/clock.ts';
 import { isRenewalRequest, isWrite, needsLeader } from '../rules/request-payload.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
+import { MAX_MOVED_READS } from '../rules/timeouts-and-limits.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch, WatchParams } from './open-watch.ts';
 import { nearestConnections, preferHealthyDisks, preferMatching } from './proximity.ts';
@@ -70,7 +71,9 @@ function isPreferred({ avoid, earlierLinks }: PendingRequest, link: NodeConnecti
 
 /**
  * Whether a pending request may be resent to another node. A write without a session must stay, because it
- * could be applied twice. A renewal is not resent to a node that already has it.
+ * could be applied twice. A write that was sent to the leader stays too, because another node would only
+ * forward it there. The exception is a renewal on a congested connection, which another connection bypasses.
+ * A renewal is not resent to a node that already has it.
  */
 export function canResendToOtherNode(
   request: PendingRequest,
@@ -78,21 +81,16 @@ export function canResendToOtherNode(
   routes: UsableConnections,
   now: Millis,
 ): boolean {
-  if (mayApplyTwice(request) || (from === routes.leader && staysWithLeader(request, from, now))) return false;
+  if (mayApplyTwice(request)) return false;
+  const isStuckRenewal = isRenewalRequest(request.payload) && from.isCongested(request, now);
+  if (from === routes.leader && isWrite(request) && !isStuckRenewal) return false;
   return routes.links.some((link) => link !== from && request.earlierLinks?.has(link) !== true);
 }
 
-/**
- * Whether an unanswered request keeps waiting for a responsive leader:
- *
- * - A renewal waits unless the connection is congested, which another connection bypasses.
- * - Any other write waits, because another node would only forward it to the leader.
- * - A read waits while earlier responses are still arriving. Second copies of the responses would share the
- *   client's network, and congest the connections that renewals need.
- */
-function staysWithLeader(request: PendingRequest, leader: NodeConnection, now: Millis): boolean {
-  if (isRenewalRequest(request.payload)) return !leader.isCongested(request, now);
-  return isWrite(request) || leader.isDownloading(now);
+/** Returns how many reads may move away from a leader whose responses are still arriving. */
+export function roomForMovedReads({ links, leader }: UsableConnections): number {
+  const followers = links.filter((link) => link !== leader);
+  return followers.reduce((room, { inFlight }) => room + Math.max(0, MAX_MOVED_READS - inFlight), 0);
 }
 
 export function hasOtherUsableConnection(to: NodeConnection, routes: UsableConnections): boolean {
