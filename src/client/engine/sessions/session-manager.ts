@@ -81,6 +81,8 @@ export class SessionManager {
   readonly #random: RandomFunction;
   #state: SessionPhase = { kind: 'none' };
   #renewAt: Millis = Infinity;
+  /** When the last request to open or renew a session was made. The next renewal counts from this time. */
+  #requestedAt: Millis = 0;
   /**
    * Doubles after each failed attempt, so that a session can be opened even if every commit takes seconds.
    */
@@ -154,6 +156,7 @@ export class SessionManager {
   /** Brings the next renewal forward, because the session has aged while the host slept. */
   onHostSlept(sleptMs: Millis): void {
     this.#renewAt -= sleptMs;
+    this.#requestedAt -= sleptMs;
   }
 
   /** Forgets a session that has expired. The next write opens a new session. */
@@ -183,6 +186,7 @@ export class SessionManager {
         ? ACK_TIMEOUT_MS
         : Math.max(SESSION_REQUEST_TIMEOUT_MS, this.#renewalIntervalMs / 2);
     this.#renewAt = Infinity;
+    this.#requestedAt = now;
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
     const acknowledges = { session, sequence: this.#state.sequences.takeAck() };
     const payload = { kind: 'repeat', operation: renew, acknowledges } as const;
@@ -192,12 +196,14 @@ export class SessionManager {
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
       const isRenewed = response?.type === 'sessionRenew';
       this.#renewAt =
-        now + (isRenewed ? this.#renewalIntervalMs : Math.min(RENEW_RETRY_DELAY_MS, this.#renewalIntervalMs));
+        this.#requestedAt +
+        (isRenewed ? this.#renewalIntervalMs : Math.min(RENEW_RETRY_DELAY_MS, this.#renewalIntervalMs));
     });
   }
 
   #open(now: Millis): void {
     const { sessionOpenError } = this;
+    this.#requestedAt = now;
     const operation = encodeOperation({
       type: 'sessionOpen',
       ttlMs: this.#ttlMs,
@@ -216,7 +222,7 @@ export class SessionManager {
           : Math.min(2 * this.#openTimeoutMs, SESSION_TTL_MS / RENEWALS_PER_TTL);
         if (response?.type === 'sessionOpen') {
           this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
-          this.#renewAt = now + this.#renewalIntervalMs;
+          this.#renewAt = this.#requestedAt + this.#renewalIntervalMs;
         } else if (rejected !== null) {
           this.#state = {
             kind: 'rejected',
