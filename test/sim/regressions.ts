@@ -332,6 +332,8 @@ export const REGRESSIONS: readonly Regression[] = [
       [6, 'faulty-minority', 'every lost peer link started a grace period, which kept dead leases'],
       [1, 'paused-clients', 'the first write after a pause failed with SESSION_EXPIRED'],
       [24, 'paused-clients', 'a write after a pause waited for a handshake that the node had given up'],
+      [990058, 'paused-clients', 'a retried write undid a later write that its node had forwarded'],
+      [990095, 'paused-clients', 'a sleep during a renewal was not counted, so the session expired'],
     ] as const
   ).map(([seed, kind, found]): Regression => ({ seed, minutes: 0.5, load: 'light', kinds: [kind], found })),
 ];

@@ -205,8 +205,12 @@ export class RequestTracker {
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
     link.release(request);
-    if (error.outcome === 'not-applied') this.#staleRetries.rejected(request);
-    else this.#markOutcomeUnknown(request);
+    if (error.outcome === 'not-applied') {
+      this.#staleRetries.rejected(request);
+    } else {
+      this.#markOutcomeUnknown(request);
+      this.#staleRetries.interrupted(request);
+    }
     // If the write was certainly not applied, release its session sequence number; the retry gets a new one.
     // A session has a limited window of numbers. Holding one during a long retry delay could block later
     // writes, even the deletions that would free space on a full cluster.
@@ -247,7 +251,7 @@ export class RequestTracker {
   #markOutcomeUnknown(request: PendingRequest): void {
     if (!isWrite(request)) return;
     request.outcomeUnknown = true;
-    this.#staleRetries.markMaybeApplied(request);
+    this.#staleRetries.markMaybeApplied(request, 'retrying');
     this.#staleRetries.markUnknown(request);
   }
 
@@ -455,7 +459,7 @@ export class RequestTracker {
     if (request.phase.at === 'settled') return;
     this.#remove(request);
     if (response.type === 'writeResponse' && response.response.type !== 'failure') {
-      this.#staleRetries.markMaybeApplied(request);
+      this.#staleRetries.markMaybeApplied(request, 'settled');
     }
     if (request.attempts > 1) this.#budget.refund();
     if (response.type === 'writeResponse') settleSequence(request, response);
@@ -472,7 +476,7 @@ export class RequestTracker {
     const known = failures.withAmbiguousOutcome(request, error);
     if (request.phase.at === 'settled') return;
     this.#remove(request);
-    if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request);
+    if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request, 'settled');
     const { id, receiver, node } = request;
     this.#deliverResult(request, {
       id,

@@ -76,9 +76,9 @@ export const CLIENT = [
     effect:
       'A write that is rejected because of overload is reported as not applied, although an earlier attempt may have been applied. The caller repeats it, and it takes effect twice.',
     file: 'src/client/engine/request-tracker.ts',
-    find: 'else this.#markOutcomeUnknown(request);',
-    replace: `else this.#markOutcomeUnknown(request);
-    if (error.code === 'OVERLOADED') request.outcomeUnknown = false;`,
+    find: 'if (!request.outcomeUnknown) releaseSequence(request);',
+    replace: `if (error.code === 'OVERLOADED') request.outcomeUnknown = false;
+    if (!request.outcomeUnknown) releaseSequence(request);`,
     detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {

@@ -10,7 +10,7 @@ import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture, newLeader, READ } from './engine-fixture.ts';
-import { LIMITS } from './scripted-node.ts';
+import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
 
 function incrementOf(key: number) {
   return {
@@ -572,6 +572,35 @@ describe('a large response', () => {
   });
 });
 
+// Guarantees: WRITE-5
+describe('a put that a node fails with an unknown outcome, while a later put of the key is in flight', () => {
+  const key = Uint8Array.of(1);
+  const operation = encodeOperation({ type: 'put', key, value: key, conditions: [], returnPrevious: false });
+
+  function withInterruptedPut() {
+    const fixture = withSession();
+    const first = fixture.submit({ kind: 'write', operation });
+    const second = fixture.submit({ kind: 'write', operation });
+    fixture.clearSent();
+    fixture.receive('a:1', failedResponse(first, 'UNAVAILABLE', 'unknown'));
+    fixture.advanceWithPongs(200);
+    return { fixture, first, second };
+  }
+
+  it('is not retried if the later put succeeds', () => {
+    const { fixture, first, second } = withInterruptedPut();
+    fixture.receive('a:1', putResponse(second));
+    expect(['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(fixture, address))).toEqual([]);
+    expect([fixture.result(first), fixture.result(second)]).toEqual(['UNAVAILABLE unknown', 'ok']);
+  });
+
+  it('is retried if the later put fails too', () => {
+    const { fixture, first, second } = withInterruptedPut();
+    fixture.receive('a:1', failedResponse(second, 'UNAVAILABLE', 'unknown'));
+    expect(writesTo(fixture, 'b:1')).toEqual([`${first} 9/2 back 1 put`]);
+  });
+});
+
 describe.each([
   ['the process was frozen', (fixture: EngineFixture) => void (fixture.now += 70_000)],
   ['the host has slept', (fixture: EngineFixture) => fixture.engine.onHostSlept(70_000, fixture.now)],
@@ -609,6 +638,20 @@ describe.each([
     expect(fixture.sentTo('a:1')).not.toContain(`read ${id}`);
     fixture.receive('a:1', { type: 'pong', nonce: 1, revision: 2 });
     expect(fixture.sentTo('a:1')).toContain(`read ${id}`);
+  });
+
+  it('does not count a renewal from before the pause as recent', () => {
+    const fixture = withSession();
+    fixture.advanceWithPongs(20_000);
+    const [renewal = ''] = writesTo(fixture, 'a:1');
+    expect(renewal).toContain('sessionRenew');
+    pause(fixture);
+    const renewed = { type: 'sessionRenew', revision: 2, ttlsMs: [60_000] } as const;
+    fixture.receive('a:1', written(Number.parseInt(renewal, 10), renewed));
+    fixture.submit(INCREMENT);
+    fixture.welcome('a:1');
+    fixture.answerRevisionRead('a:1', 2);
+    expect(writesTo(fixture, 'a:1')).toEqual([expect.stringContaining('sessionOpen')]);
   });
 
   it('abandons handshakes that began before the pause', () => {

@@ -117,6 +117,18 @@ test('without a session, a write that a former leader rejects is not sent to the
   expect([fixture.result(one), fixture.result(two)]).toEqual(['NO_QUORUM not-applied', 'ok']);
 });
 
+test('a write that is rejected after a change of leader is not retried after the write behind it', () => {
+  const fixture = EngineFixture.threeNodes();
+  const one = fixture.submit(write(putA));
+  const two = fixture.submit(write(deleteA));
+  for (const address of ALL) fixture.receive(address, newLeader(2, 'n2'));
+  fixture.clearSent();
+  fixture.receive('a:1', failedResponse(one, 'NO_QUORUM'), putResponse(two));
+  fixture.advanceWithPongs(1_000);
+  expect(writesTo(fixture)).toEqual([]);
+  expect([fixture.result(one), fixture.result(two)]).toEqual(['NO_QUORUM not-applied', 'ok']);
+});
+
 test('two writes that are interrupted together are both repeated, the earlier one first', () => {
   const fixture = EngineFixture.threeNodes({ retry: true, sessions: false });
   const one = fixture.submit(write(putA));

@@ -28,6 +28,8 @@ export class StaleRetryGuard {
   #sends = 0;
   /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
   readonly #byKey = new Map<string, Set<PendingRequest>>();
+  /** The writes in `#byKey` that a node has failed. That node may still apply the writes behind them. */
+  readonly #failedByNode = new Set<PendingRequest>();
   /**
    * An index of the writes in flight, by key. It may also contain writes that have just been rejected. The
    * index is built only when a write needs a retry. In normal operation it is null and costs nothing.
@@ -65,19 +67,37 @@ export class StaleRetryGuard {
     this.#trackRetryCandidate(request, this.#sends);
   }
 
+  /**
+   * Records that a node failed the write with an unknown outcome, for example because it lost its leader. The
+   * node may have passed the writes behind it to the next leader, so they supersede it if they succeed. If they
+   * fail in the same way, all are retried in order.
+   */
+  interrupted(request: PendingRequest): void {
+    this.markUnknown(request);
+    if (request.staleAfter !== null) this.#failedByNode.add(request);
+  }
+
   settled(request: PendingRequest): void {
     if (this.#inFlight !== null) removeFromKeyIndex(this.#inFlight, request);
     if (request.staleAfter === null) return;
     request.staleAfter = null;
     request.waitsFor = null;
+    this.#failedByNode.delete(request);
     removeFromKeyIndex(this.#byKey, request);
   }
 
-  markMaybeApplied(later: PendingRequest): void {
+  /** Marks the writes that `later` supersedes. `status` says whether `later` will be retried behind them. */
+  markMaybeApplied(later: PendingRequest, status: 'settled' | 'retrying'): void {
     if (this.#byKey.size === 0 || !isSingleKeyWrite(later)) return;
     for (const earlier of this.#byKey.get(writtenKeyOf(later) ?? '') ?? []) {
-      if (isSupersededBy(earlier, later)) earlier.isSuperseded = true;
+      const afterSend = status === 'settled' ? this.#overtakenAfter(earlier) : earlier.staleAfter;
+      if (isSupersededBy(earlier, later, afterSend)) earlier.isSuperseded = true;
     }
+  }
+
+  /** Returns the send number above which a write may be applied ahead of `request`. */
+  #overtakenAfter(request: PendingRequest): number | null {
+    return this.#failedByNode.has(request) ? request.sendNumber : request.staleAfter;
   }
 
   /**
@@ -103,14 +123,14 @@ export class StaleRetryGuard {
     }
     for (const later of this.#inFlight.get(writtenKeyOf(request) ?? '') ?? []) {
       if (!isInFlight(later)) removeFromKeyIndex(this.#inFlight, later);
-      else if (isSupersededBy(request, later)) return later;
+      else if (isSupersededBy(request, later, this.#overtakenAfter(request))) return later;
     }
     return null;
   }
 
   #trackRetryCandidate(request: PendingRequest, behindSend: number): void {
-    if (request.staleAfter !== null || !isSingleKeyWrite(request)) return;
-    request.staleAfter = behindSend;
+    if (!isSingleKeyWrite(request)) return;
+    request.staleAfter = Math.min(request.staleAfter ?? Infinity, behindSend);
     addToKeyIndex(this.#byKey, request);
   }
 }
@@ -132,11 +152,9 @@ function isInFlight({ phase }: PendingRequest): boolean {
   return phase.at === 'inFlight';
 }
 
-function isSupersededBy(earlier: PendingRequest, later: PendingRequest): boolean {
+function isSupersededBy(earlier: PendingRequest, later: PendingRequest, afterSend: number | null): boolean {
   return (
-    later.id > earlier.id &&
-    later.sendNumber > (earlier.staleAfter ?? Infinity) &&
-    !writesCommute(earlier, later)
+    later.id > earlier.id && later.sendNumber > (afterSend ?? Infinity) && !writesCommute(earlier, later)
   );
 }
 
