@@ -57,7 +57,7 @@ function projectsOf(tier: Tier) {
     name,
     // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests
     // import.
-    alias: { quorate: path.join(import.meta.dirname, 'src/client/index.ts') },
+    alias: { 'quorate-kv': path.join(import.meta.dirname, 'src/client/index.ts') },
     include: [`${directoryOf(tier)}/**/*.test.ts`],
     exclude: [...nested, ...(SHORT ? filesOf(tier, ONLY_LONG) : [])],
     tags: [

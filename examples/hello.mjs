@@ -1,4 +1,4 @@
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const db = await connect('quorate://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420');
 

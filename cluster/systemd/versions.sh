@@ -38,7 +38,7 @@ check() {
       process.exit(1);
     }
     // Loads the dependencies, including the LevelDB binding.
-    import("quorate/server");') && as_service "$1/bin/quorate" --version >/dev/null ||
+    import("quorate-kv/server");') && as_service "$1/bin/quorate" --version >/dev/null ||
     fail "version $version cannot run on this host. Nothing was changed"
   has_node || return 0
   as_service "$1/bin/quorate" config print --config "$SETTINGS" >/dev/null ||

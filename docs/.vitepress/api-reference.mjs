@@ -8,16 +8,16 @@ import { FIRST_API_GROUP } from './sidebar.mjs';
 
 /** Maps directories of `src`, after which TypeDoc names its modules, to the names that users import. */
 const ENTRY_POINTS = new Map([
-  ['client', 'quorate'],
-  ['server', 'quorate/server'],
-  ['testing', 'quorate/testing'],
-  ['client/msgpack', 'quorate/msgpack'],
-  ['client/stores/express-session', 'quorate/express-session'],
-  ['client/stores/express-rate-limit', 'quorate/express-rate-limit'],
-  ['client/stores/keyv', 'quorate/keyv'],
+  ['client', 'quorate-kv'],
+  ['server', 'quorate-kv/server'],
+  ['testing', 'quorate-kv/testing'],
+  ['client/msgpack', 'quorate-kv/msgpack'],
+  ['client/stores/express-session', 'quorate-kv/express-session'],
+  ['client/stores/express-rate-limit', 'quorate-kv/express-rate-limit'],
+  ['client/stores/keyv', 'quorate-kv/keyv'],
 ]);
 
-/** The exports of `quorate` that every application uses. They are listed before all others. */
+/** The exports of `quorate-kv` that every application uses. They are listed before all others. */
 const FIRST_EXPORTS = ['connect', 'Db'];
 
 const OPTIONS = {
@@ -62,7 +62,7 @@ export async function generateApiReference() {
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const module of project.children) module.name = ENTRY_POINTS.get(module.name) ?? module.name;
     for (const name of FIRST_EXPORTS) {
-      const reflection = project.getChildByName(['quorate', name]);
+      const reflection = project.getChildByName(['quorate-kv', name]);
       // The doc comment of a function belongs to its signature.
       const { comment } = reflection.signatures?.[0] ?? reflection;
       comment.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: FIRST_API_GROUP }]));

@@ -39,7 +39,7 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: 'Documentation', link: '/docs/', activeMatch: '^/docs/' },
-      { text: 'API', link: '/api/quorate/', activeMatch: '^/api/' },
+      { text: 'API', link: '/api/quorate-kv/', activeMatch: '^/api/' },
       { text: 'Examples', link: '/examples/', activeMatch: '^/examples/' },
       { text: 'Contributing', link: '/CONTRIBUTING' },
     ],

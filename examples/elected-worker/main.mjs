@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const db = await connect(process.argv[2]);
 

@@ -5,8 +5,8 @@ import { get } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { styleText } from 'node:util';
-import { connect } from 'quorate';
-import { startContainerCluster, startTestCluster } from 'quorate/testing';
+import { connect } from 'quorate-kv';
+import { startContainerCluster, startTestCluster } from 'quorate-kv/testing';
 
 const phaseMs = Number(process.argv[2] ?? 12) * 1_000;
 if (!(phaseMs > 0)) throw new Error(`SECONDS is ${process.argv[2]}; allowed: a positive number`);
@@ -26,7 +26,7 @@ process.removeAllListeners('warning'); // The SDK would warn of the outage that 
 const interrupted = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 console.log(`Web console: ${cluster.nodes[0]?.consoleUrl}\n`);
 
-/** @typedef {import('quorate/testing').TestNode} Node */
+/** @typedef {import('quorate-kv/testing').TestNode} Node */
 /** @type {{ node: Node, key: string, sentMs: number, endMs: number, outcome: string, revision: number }[]} */
 const history = [];
 /** @type {{ node: Node, atMs: number }[]} when each node reported that it was the leader */
@@ -117,7 +117,7 @@ async function untilAnswered(nodes, outcome = '', sinceMs = now()) {
   }
 }
 
-/** A write with an unknown outcome may be in the store or not. @param {import('quorate').Db} db */
+/** A write with an unknown outcome may be in the store or not. @param {import('quorate-kv').Db} db */
 async function checkHistory(db) {
   state.isWriting = false;
   await clients;

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { numberOf } from '../../test/support/number-of.mjs';
 import { median } from '../../test/support/trials/figures.mjs';
@@ -63,7 +63,7 @@ async function run() {
 
 /**
  * Returns the milliseconds until a client can commit again.
- * @param {import('quorate').Db} db @param {Writer} writer @param {import('./server.mjs').Server} primary
+ * @param {import('quorate-kv').Db} db @param {Writer} writer @param {import('./server.mjs').Server} primary
  */
 async function failOver(db, writer, primary) {
   await writer.more(ROWS_BEFORE);

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { connect, QuorateError } from 'quorate';
+import { connect, QuorateError } from 'quorate-kv';
 
 const db = await connect(process.argv[2] ?? 'quorate://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420');
 

@@ -1,4 +1,4 @@
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const [url = 'quorate://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420', address = '127.0.0.1:80'] =
   process.argv.slice(2);

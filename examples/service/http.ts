@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
-import { type Db, QuorateError } from 'quorate';
+import { type Db, QuorateError } from 'quorate-kv';
 import * as v from 'valibot';
 
 import { Order, type Orders } from './orders.ts';

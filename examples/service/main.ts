@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { BatchSpanProcessor, ConsoleSpanExporter, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { createApi } from './http.ts';
 import { openOrders } from './orders.ts';

@@ -1,5 +1,5 @@
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
-import { type Db, type Job, json } from 'quorate';
+import { type Db, type Job, json } from 'quorate-kv';
 import * as v from 'valibot';
 
 export const Order = v.object({ cents: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(1e9)) });

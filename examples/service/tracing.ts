@@ -1,7 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { inspect } from 'node:util';
 import { context, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
-import { QuorateError, type TracedCall } from 'quorate';
+import { QuorateError, type TracedCall } from 'quorate-kv';
 
 /**
  * Creates an OpenTelemetry span for each Quorate call, until the returned function is called. `includeKeys`

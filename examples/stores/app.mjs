@@ -2,13 +2,13 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
 import { Keyv } from 'keyv';
-import { RateLimitStore } from 'quorate/express-rate-limit';
-import { SessionStore } from 'quorate/express-session';
-import { KeyvStore } from 'quorate/keyv';
+import { RateLimitStore } from 'quorate-kv/express-rate-limit';
+import { SessionStore } from 'quorate-kv/express-session';
+import { KeyvStore } from 'quorate-kv/keyv';
 
 /**
  * Returns a service whose copies share their sessions, their rate limit and a cache.
- * @param {import('quorate').Namespace} db
+ * @param {import('quorate-kv').Namespace} db
  * @param {{ secret: string, limit?: number, windowMs?: number, sessionMs?: number }} options
  */
 export function createApp(db, { secret, limit = 5, windowMs = 10_000, sessionMs = 60_000 }) {

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
-import { connect, json } from 'quorate';
-import { RateLimitStore } from 'quorate/express-rate-limit';
-import { SessionStore } from 'quorate/express-session';
-import { startTestCluster } from 'quorate/testing';
+import { connect, json } from 'quorate-kv';
+import { RateLimitStore } from 'quorate-kv/express-rate-limit';
+import { SessionStore } from 'quorate-kv/express-session';
+import { startTestCluster } from 'quorate-kv/testing';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 
 import { createApp } from './app.mjs';

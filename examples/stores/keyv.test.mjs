@@ -1,8 +1,8 @@
 import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
 import { Keyv } from 'keyv';
-import { connect } from 'quorate';
-import { KeyvStore } from 'quorate/keyv';
-import { startTestCluster } from 'quorate/testing';
+import { connect } from 'quorate-kv';
+import { KeyvStore } from 'quorate-kv/keyv';
+import { startTestCluster } from 'quorate-kv/testing';
 import * as vitest from 'vitest';
 
 const cluster = await startTestCluster({ nodes: 1 });

@@ -11,7 +11,7 @@ export function commandLineOf(checkout) {
   return path.join(checkout, 'dist/bin/quorate.js');
 }
 
-/** @param {string} checkout @returns {Promise<typeof import('quorate')>} */
+/** @param {string} checkout @returns {Promise<typeof import('quorate-kv')>} */
 export async function sdkOf(checkout) {
   return await import(pathToFileURL(path.join(checkout, 'dist/client/index.js')).href);
 }

@@ -111,7 +111,7 @@ function firstCompletedAt(calls) {
 
 /**
  * Returns when each key was deleted.
- * @param {import('quorate').Db} db
+ * @param {import('quorate-kv').Db} db
  * @param {number} from
  * @param {AbortSignal} signal
  */
@@ -126,7 +126,7 @@ async function recordDeletions(db, from, signal) {
 
 /**
  * Sends ten calls per second without waiting for responses.
- * @param {import('quorate').Db} db
+ * @param {import('quorate-kv').Db} db
  * @param {AbortSignal} signal
  */
 async function callRepeatedly(db, signal) {

@@ -19,7 +19,7 @@ const PIPELINE_DEPTH = 8;
 const COMPARISON = /** @type {const} */ ({ prefix: 'keys/a/', operator: '>', modRevision: 0 });
 const when = Array.from({ length: 128 }, () => COMPARISON);
 
-/** @type {Record<string, (db: import('quorate').Db) => Promise<unknown>>} */
+/** @type {Record<string, (db: import('quorate-kv').Db) => Promise<unknown>>} */
 const LOADS = {
   none: () => sleep(100),
   read: (db) => db.txn({ when, do: [] }),
@@ -75,7 +75,7 @@ try {
   await cluster.stop();
 }
 
-/** @param {import('quorate').Db} db @param {number} length @param {{ key: string } | { prefix: string }} target */
+/** @param {import('quorate-kv').Db} db @param {number} length @param {{ key: string } | { prefix: string }} target */
 function compareValues(db, length, target) {
   const comparison = /** @type {const} */ ({ ...target, operator: '!=', value: '' });
   return db.txn({ when: Array.from({ length }, () => comparison), do: [{ put: 'own', value: '' }] });
@@ -160,7 +160,7 @@ async function measure(load, clientCount) {
   return result;
 }
 
-/** @param {import('quorate').Db} db @param {() => boolean} isRunning */
+/** @param {import('quorate-kv').Db} db @param {() => boolean} isRunning */
 async function timePuts(db, isRunning) {
   const begunAt = performance.now();
   const latenciesMs = [];

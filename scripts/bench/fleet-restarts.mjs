@@ -70,7 +70,7 @@ async function restartInTurn(fleet) {
   }
 }
 
-/** @param {import('quorate').Db} db */
+/** @param {import('quorate-kv').Db} db */
 async function untilKeyExpires(db) {
   while ((await db.get(EXPIRING_KEY, { timeoutMs: CHANGE_TIMEOUT_MS })) !== undefined) await sleep(200);
 }

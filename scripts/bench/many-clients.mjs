@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { figure, percentile, spread, table } from '../../test/support/trials/figures.mjs';

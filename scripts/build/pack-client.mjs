@@ -1,5 +1,5 @@
 /**
- * Makes the package `quorate-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name of
+ * Makes the package `quorate-kv-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name of
  * the file.
  *
  * It has the SDK alone. msgpackr is bundled, because as a dependency it would install a native module that
@@ -16,7 +16,7 @@ import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';
 import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
 import { publicDeclarations } from './public-declarations.mjs';
 
-const NAME = 'quorate-client';
+const NAME = 'quorate-kv-client';
 /** As paths in `dist/client`, without their extension. */
 const ENTRIES = ['index', 'index.browser', ...SUBPATH_DIRECTORIES.map((name) => `${name}/index`)];
 const SUBPATHS = SUBPATH_DIRECTORIES.map((name) => path.basename(name));
@@ -150,7 +150,7 @@ function pick(object, fields) {
 /** Makes examples import the SDK from this package. @param {string} text */
 function withOwnName(text) {
   const imports = new RegExp(
-    String.raw`(from |require\(|import\()'quorate(/(?:${SUBPATHS.join('|')}))?'`,
+    String.raw`(from |require\(|import\()'quorate-kv(/(?:${SUBPATHS.join('|')}))?'`,
     'gu',
   );
   return text.replaceAll(imports, `$1'${NAME}$2'`);

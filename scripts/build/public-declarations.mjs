@@ -13,7 +13,7 @@ const STATEMENT_START = String.raw`^(?:/\*\*(?:(?!\*/)[^])*\*/\n)?(?:import|expo
 /** A statement with its doc comment. It extends to the next statement or to the end of the file. */
 const STATEMENT = new RegExp(`${STATEMENT_START}[^]*?(?=${STATEMENT_START}|(?![^]))`, 'gmu');
 /**
- * Other internal members must stay, so that the classes remain assignable to those of the package `quorate`.
+ * Other internal members must stay, so that the classes remain assignable to those of the package `quorate-kv`.
  */
 const INTERNAL_CONSTRUCTOR = /^ +\/\*\*(?:(?!\*\/)[^])*@internal\s+\*\/\n +constructor\(.*\);\n/gmu;
 

@@ -34,7 +34,7 @@ assert(
 await run('npm', ['pack', '--ignore-scripts', '--pack-destination', files]);
 await run(process.execPath, ['scripts/build/pack-client.mjs', files]);
 await run(process.execPath, ['scripts/build/pack-server.mjs', files]);
-await writeFile(fileOf('quorate', 'cdx.json'), await listOfPackages('.'));
+await writeFile(fileOf('quorate-kv', 'cdx.json'), await listOfPackages('.'));
 await writeFile(fileOf(CLIENT.name, 'cdx.json'), await listOfPackages('.', CLIENT));
 const server = path.join(await unpack(fileOf('quorate-server', 'tar.gz'), scratch), `quorate-${version}`);
 await makeChart();
@@ -49,7 +49,6 @@ function fileOf(name, extension) {
 async function makeChart() {
   const helm = findProgram('helm') ?? path.join(await provideFromConda(HELM), 'helm');
   const file = fileOf('quorate-chart', 'tgz');
-  // Helm gives the chart the same file name as the npm package.
   await run(helm, ['package', 'cluster/helm', '--destination', scratch], { cwd: server });
   await rename(path.join(scratch, `quorate-${version}.tgz`), file);
   const values = `--set=image.repository=quorate,image.tag=${version}`;
@@ -67,8 +66,8 @@ async function install(name) {
 }
 
 async function tryPackages() {
-  const projects = { quorate: await install('quorate'), [CLIENT.name]: await install(CLIENT.name) };
-  const main = path.join(projects.quorate, 'node_modules/.bin/quorate');
+  const projects = { 'quorate-kv': await install('quorate-kv'), [CLIENT.name]: await install(CLIENT.name) };
+  const main = path.join(projects['quorate-kv'], 'node_modules/.bin/quorate');
   assert.equal((await run(main, ['--version'])).trim(), version);
   const cluster = await Cluster.start({ nodes: 3, main });
   try {

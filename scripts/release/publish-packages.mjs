@@ -13,12 +13,12 @@ import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.m
 
 const options = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));
-if (owner === NO_OWNER || !existsSync(`release/quorate-${version}.tgz`)) {
+if (owner === NO_OWNER || !existsSync(`release/quorate-kv-${version}.tgz`)) {
   process.stderr.write('release: run npm run release:prepare and npm run release first\n');
   process.exit(1);
 }
 
-for (const name of ['quorate-client', 'quorate']) {
+for (const name of ['quorate-kv-client', 'quorate-kv']) {
   // Without "./", npm would take the path for a GitHub repository.
   const file = `./release/${name}-${version}.tgz`;
   const integrity = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`;

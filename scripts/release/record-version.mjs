@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { run } from '../../test/support/engine/command.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';

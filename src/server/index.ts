@@ -1,4 +1,4 @@
-/** `quorate/server`: runs a node inside your own process (docs/guide/embedding.md). */
+/** `quorate-kv/server`: runs a node inside your own process (docs/guide/embedding.md). */
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export type { MemberStatus, NodeStatus } from '../admin/status.ts';

@@ -1,5 +1,5 @@
 /**
- * `quorate/testing`: a cluster of real nodes for a test, in its process or in containers
+ * `quorate-kv/testing`: a cluster of real nodes for a test, in its process or in containers
  * (docs/guide/testing.md).
  */
 /// <reference lib="esnext.disposable" preserve="true" />

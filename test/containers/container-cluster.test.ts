@@ -1,4 +1,4 @@
-/** `startContainerCluster` of `quorate/testing`, as a user's test calls it. */
+/** `startContainerCluster` of `quorate-kv/testing`, as a user's test calls it. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { symlink } from 'node:fs/promises';
@@ -122,7 +122,7 @@ test.for([
   '%s %s leaves no container, network, volume, directory or process',
   IN_DOCKER,
   async ([signal, , things]) => {
-    const program = "require('quorate/testing').startContainerCluster()";
+    const program = "require('quorate-kv/testing').startContainerCluster()";
     const child = spawn(process.execPath, ['--eval', program], {
       cwd: ROOT,
       detached: true,

@@ -85,7 +85,7 @@ test('the demo also fails with that bug in containers', { tags: ['docker', 'long
 
 test('the demo imports only public entry points', () => {
   const text = readText(EXAMPLE);
-  expect(text.match(/(?<= from ')(?!node:)[^']+/gu)).toEqual(['quorate', 'quorate/testing']);
+  expect(text.match(/(?<= from ')(?!node:)[^']+/gu)).toEqual(['quorate-kv', 'quorate-kv/testing']);
 });
 
 function expectWholeStory(out: string): void {

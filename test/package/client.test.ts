@@ -1,5 +1,5 @@
 /**
- * The package `quorate-client`, alone and beside `quorate`.
+ * The package `quorate-kv-client`, alone and beside `quorate-kv`.
  * @module-tag long
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -29,7 +29,7 @@ let pkgDir = '';
 
 beforeAll(async () => {
   installed = await installClient();
-  pkgDir = path.join(installed.dir, 'node_modules/quorate-client');
+  pkgDir = path.join(installed.dir, 'node_modules/quorate-kv-client');
 });
 
 afterAll(async () => {
@@ -38,12 +38,15 @@ afterAll(async () => {
 
 test('it installs two packages, no native module, and less than 2.65 MB', async () => {
   const modules = path.join(installed.dir, 'node_modules');
-  expect((await readdir(modules)).filter((name) => !name.startsWith('.'))).toEqual(['quorate-client', 'ws']);
+  expect((await readdir(modules)).filter((name) => !name.startsWith('.'))).toEqual([
+    'quorate-kv-client',
+    'ws',
+  ]);
   expect(
     (await readdir(modules, { recursive: true })).filter((name) => /\.(?:node|gyp|map)$/u.test(name)),
   ).toEqual([]);
   const bytesOnDisk = Number.parseInt(await installed.run('du', ['-sk', modules]), 10) * 1024;
-  process.stdout.write(`quorate-client: ${(bytesOnDisk / 1e6).toFixed(2)} MB on disk\n`);
+  process.stdout.write(`quorate-kv-client: ${(bytesOnDisk / 1e6).toFixed(2)} MB on disk\n`);
   // The package has the code once per module format, and does not minify it so that uncaught errors are
   // readable. The limit is about a tenth above the actual size, so that it catches only accidents.
   expect(bytesOnDisk).toBeLessThan(2.65e6);
@@ -79,8 +82,8 @@ test('the example of its README runs', async () => {
 });
 
 test.each([
-  ['an ES module', 'uncaught.mjs', "import { connect } from 'quorate-client';"],
-  ['CommonJS', 'uncaught.cjs', "const { connect } = require('quorate-client');"],
+  ['an ES module', 'uncaught.mjs', "import { connect } from 'quorate-kv-client';"],
+  ['CommonJS', 'uncaught.cjs', "const { connect } = require('quorate-kv-client');"],
 ])('an uncaught error in %s prints readable source and stack', async (_, file, load) => {
   await installed.write(
     file,
@@ -96,8 +99,8 @@ test.each([
 
 test('its types are complete, for modules and for CommonJS, without those of Node.js', async () => {
   const program = `
-    import { connect, QuorateError, type Db } from 'quorate-client';
-    import { msgpack } from 'quorate-client/msgpack';
+    import { connect, QuorateError, type Db } from 'quorate-kv-client';
+    import { msgpack } from 'quorate-kv-client/msgpack';
     export async function open(): Promise<Db> {
       const db = await connect('quorate://127.0.0.1:1');
       const at: Date | undefined = (await db.withCodec(msgpack<Date>()).get('a'))?.value;
@@ -123,9 +126,9 @@ test('errors, objects and types of both packages work together, on a test cluste
   await using both = await installBothPackages();
   await both.write(
     'mixed.ts',
-    `import * as main from 'quorate';
-     import { startTestCluster } from 'quorate/testing';
-     import * as small from 'quorate-client';
+    `import * as main from 'quorate-kv';
+     import { startTestCluster } from 'quorate-kv/testing';
+     import * as small from 'quorate-kv-client';
 
      await using cluster = await startTestCluster({ nodes: 1 });
      await using ofMain: small.Db = await main.connect(cluster.url);

@@ -1,5 +1,5 @@
 /**
- * `quorate/testing` and `quorate/server` as they are installed, in the usual test runners.
+ * `quorate-kv/testing` and `quorate-kv/server` as they are installed, in the usual test runners.
  * @module-tag long
  */
 import { symlink } from 'node:fs/promises';
@@ -76,8 +76,8 @@ test('nodes serve the console, print nothing, change nothing global, and let the
     const assert = require('node:assert/strict');
     const { get } = require('node:http');
     const v8 = require('node:v8');
-    const { startNode } = require('quorate/server');
-    const { startTestCluster } = require('quorate/testing');
+    const { startNode } = require('quorate-kv/server');
+    const { startTestCluster } = require('quorate-kv/testing');
     const load = (url) => new Promise((resolve) => get(url, { agent: false, headers: { accept: 'text/html' } }, (response) =>
       response.resume().on('end', () => resolve(response.statusCode + ' ' + response.headers['content-type']))));
     // The tag of cached code changes with the flags of V8.

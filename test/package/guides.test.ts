@@ -20,7 +20,7 @@ const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0', ...storeLibraries()];
  * An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run
  * those.
  */
-const STARTS_NODES = /from 'quorate\/(?:testing|server)'/u;
+const STARTS_NODES = /from 'quorate-kv\/(?:testing|server)'/u;
 
 const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
   const name = path.basename(page.path, '.md');
@@ -37,13 +37,13 @@ const COMMENT_CONTEXT = `
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
 import { Keyv } from 'keyv';
-import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate';
-import { RateLimitStore } from 'quorate/express-rate-limit';
-import { SessionStore } from 'quorate/express-session';
-import { KeyvStore } from 'quorate/keyv';
-import { msgpack } from 'quorate/msgpack';
-import { startNode } from 'quorate/server';
-import { startTestCluster } from 'quorate/testing';
+import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate-kv';
+import { RateLimitStore } from 'quorate-kv/express-rate-limit';
+import { SessionStore } from 'quorate-kv/express-session';
+import { KeyvStore } from 'quorate-kv/keyv';
+import { msgpack } from 'quorate-kv/msgpack';
+import { startNode } from 'quorate-kv/server';
+import { startTestCluster } from 'quorate-kv/testing';
 import * as v from 'valibot';
 interface Profile { name: string }
 interface Settings { color: string }

@@ -48,7 +48,7 @@ test('the package contains only files that are executed or read', () => {
 
 test('the package contains no file of the simulator, and nothing that imports or bundles one', () => {
   expect(installed.files.filter((name) => name.split('/').includes('sim'))).toEqual([]);
-  const dir = path.join(installed.dir, 'node_modules/quorate');
+  const dir = path.join(installed.dir, 'node_modules/quorate-kv');
   // An import has a relative path, and esbuild begins the code of each input with its path from the root.
   const simulatorPath = /(?:\.|dist)\/sim\//u;
   const code = installed.files.filter((name) => /^dist\/.*\.[cm]?[jt]s$/u.test(name));
@@ -62,7 +62,7 @@ test('the package contains no tests, mutants or failpoints', async () => {
   const run = installed.files.filter((name) => /\.m?js$/u.test(name));
   expect(run.length).toBeGreaterThan(100);
   const telling = /failpoint|planted|QUORATE_TEST|crashAt|machine-faults|from 'vitest'|from '[^']*\/test\//iu;
-  const dir = path.join(installed.dir, 'node_modules/quorate');
+  const dir = path.join(installed.dir, 'node_modules/quorate-kv');
   const texts = await Promise.all(
     run.map(async (name) => [name, await readFile(path.join(dir, name), 'utf8')]),
   );
@@ -71,11 +71,11 @@ test('the package contains no tests, mutants or failpoints', async () => {
 
 test('the package has no internal documents, and its pages link only to what it has', () => {
   expect(installed.files.filter((name) => /decisions|architecture|CONTRIBUTING/u.test(name))).toEqual([]);
-  expect(brokenLinksIn(path.join(installed.dir, 'node_modules/quorate'), installed.files)).toEqual([]);
+  expect(brokenLinksIn(path.join(installed.dir, 'node_modules/quorate-kv'), installed.files)).toEqual([]);
 });
 
 test('each bundle ends with the licenses of the packages in it, and names no source map', () => {
-  const dir = path.join(installed.dir, 'node_modules/quorate');
+  const dir = path.join(installed.dir, 'node_modules/quorate-kv');
   const licensed = new Set<string>();
   for (const name of installed.files.filter((each) => /\.(?:[cm]?js|css)$/u.test(each))) {
     const [code = '', licenses = ''] = readFileSync(path.join(dir, name), 'utf8').split(
@@ -117,19 +117,25 @@ test('the list of packages of a release contains dependencies and bundled packag
 });
 
 test('publint reports no problem', async () => {
-  const pkgDir = path.join(installed.dir, 'node_modules/quorate');
+  const pkgDir = path.join(installed.dir, 'node_modules/quorate-kv');
   const { messages, pkg } = await publint({ pkgDir, pack: false, strict: true });
   expect(messages.map((message) => formatMessage(message, pkg))).toEqual([]);
 });
 
 test('only the public entry points can be imported', async () => {
-  const entries = ['quorate', 'quorate/server', 'quorate/testing', 'quorate/msgpack', 'quorate/package.json'];
+  const entries = [
+    'quorate-kv',
+    'quorate-kv/server',
+    'quorate-kv/testing',
+    'quorate-kv/msgpack',
+    'quorate-kv/package.json',
+  ];
   const hidden = [
-    'quorate/client',
-    'quorate/wire',
-    'quorate/simulator',
-    'quorate/dist/client/index.js',
-    'quorate/src/client/index.ts',
+    'quorate-kv/client',
+    'quorate-kv/wire',
+    'quorate-kv/simulator',
+    'quorate-kv/dist/client/index.js',
+    'quorate-kv/src/client/index.ts',
   ];
   await installed.write(
     'resolve.mjs',
@@ -202,10 +208,10 @@ test('applications that are compiled to CommonJS or to modules find the types in
   tags: ['long'],
 }, async () => {
   const program = `
-    import { connect, QuorateError, type Db } from 'quorate';
-    import { startNode } from 'quorate/server';
-    import { msgpack } from 'quorate/msgpack';
-    import { startTestCluster } from 'quorate/testing';
+    import { connect, QuorateError, type Db } from 'quorate-kv';
+    import { startNode } from 'quorate-kv/server';
+    import { msgpack } from 'quorate-kv/msgpack';
+    import { startTestCluster } from 'quorate-kv/testing';
     export const parts: readonly unknown[] = [startNode({ id: 'a', data: 'a' }), startTestCluster, msgpack<Date>()];
     export async function open(): Promise<Db> {
       const db = await connect('quorate://127.0.0.1:1', { lazy: true });
@@ -235,7 +241,7 @@ test('applications that are compiled to CommonJS or to modules find the types in
   }
   await installed.write(
     'required.cjs',
-    `const { connect } = require('quorate'); console.log(typeof connect);`,
+    `const { connect } = require('quorate-kv'); console.log(typeof connect);`,
   );
   // Jest cannot require ES modules, nor can Node with this flag.
   for (const condition of ['node', 'browser']) {
@@ -250,7 +256,10 @@ test('the types of an embedded node require those of Node.js, and no others', {
   const types = path.join(installed.dir, 'node_modules/@types');
   await mkdir(types, { recursive: true });
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));
-  await installed.write('server.ts', `export * from 'quorate/server';\nexport * from 'quorate/testing';`);
+  await installed.write(
+    'server.ts',
+    `export * from 'quorate-kv/server';\nexport * from 'quorate-kv/testing';`,
+  );
   const compilerOptions = {
     strict: true,
     skipLibCheck: false,

@@ -89,7 +89,7 @@ test('the API reference covers every entry point', () => {
   for (const entry of ENTRY_POINTS.filter((name) => name !== './package.json')) {
     // The entry point of a store exports a class, and no function.
     const kind = /express|keyv/u.test(entry) ? 'classes' : 'functions';
-    expect(paths(`${SITE}/api/quorate/${entry}/${kind}`)).not.toEqual([]);
+    expect(paths(`${SITE}/api/quorate-kv/${entry}/${kind}`)).not.toEqual([]);
   }
 });
 
@@ -115,14 +115,14 @@ test('search ranks API pages after the guides, and omits the internals', async (
   const results = await search('startTestCluster');
   await checkLayout(page, 'site-search');
   expect(results[0]).toMatch(/^\/docs\/guide\//u);
-  expect(results).toContain('/api/quorate/testing/functions/startTestCluster.html');
+  expect(results).toContain('/api/quorate-kv/testing/functions/startTestCluster.html');
   expect((await search('Raft')).join('\n')).not.toContain('/internals/');
 });
 
 test.each([
   ['home', '.'],
   ['guide', 'docs/guide/locks.html'],
-  ['api', 'api/quorate/interfaces/Queue.html'],
+  ['api', 'api/quorate-kv/interfaces/Queue.html'],
 ])('the %s page fits a phone and a desktop', async (name, url) => {
   for (const width of [390, 1440]) {
     await page.setViewportSize({ width, height: 900 });
@@ -134,11 +134,11 @@ test.each([
 
 test('the API reference starts with connect and Db', async () => {
   await page.setViewportSize({ width: 1440, height: 900 });
-  await page.goto('api/quorate/');
+  await page.goto('api/quorate-kv/');
   const listed = await page.locator('main td:first-child').allInnerTexts();
   expect(listed.slice(0, 2)).toEqual(['connect', 'Db']);
   const sidebar = await page.locator('.VPSidebar a:visible').allInnerTexts();
-  expect(sidebar.slice(0, 3)).toEqual(['quorate', 'connect', 'Db']);
+  expect(sidebar.slice(0, 3)).toEqual(['quorate-kv', 'connect', 'Db']);
 });
 
 test.each([390, 1280, 1440])(

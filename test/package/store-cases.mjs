@@ -17,11 +17,11 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
 import Keyv from 'keyv';
-import { connect } from 'quorate';
-import { RateLimitStore } from 'quorate/express-rate-limit';
-import { SessionStore } from 'quorate/express-session';
-import { KeyvStore } from 'quorate/keyv';
-import { startTestCluster } from 'quorate/testing';
+import { connect } from 'quorate-kv';
+import { RateLimitStore } from 'quorate-kv/express-rate-limit';
+import { SessionStore } from 'quorate-kv/express-session';
+import { KeyvStore } from 'quorate-kv/keyv';
+import { startTestCluster } from 'quorate-kv/testing';
 import { RedisStore as RedisRateLimitStore } from 'rate-limit-redis';
 import { createClient } from 'redis';
 

@@ -46,7 +46,7 @@ const RELEASES = {
 
 const KEYV_CONSUMER = `
   import Keyv from 'keyv';
-  import type { KeyvStore } from 'quorate/keyv';
+  import type { KeyvStore } from 'quorate-kv/keyv';
   declare const store: KeyvStore;
   new Keyv({ store });
   new Keyv(store);`;

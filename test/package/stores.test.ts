@@ -13,7 +13,7 @@ import { oldestPeer, storeLibraries } from '../support/store-libraries.ts';
 import { record } from '../tidy/manifest.ts';
 import { paths, ROOT, readText } from '../tidy/repository.ts';
 
-const PACKAGES = ['quorate', 'quorate-client'];
+const PACKAGES = ['quorate-kv', 'quorate-kv-client'];
 const PEERS = ['express-session', 'express-rate-limit', 'keyv'];
 const TSC = path.join(ROOT, 'node_modules/.bin/tsc');
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--ignore-scripts'];
@@ -43,7 +43,7 @@ async function expectStoresToWork(name: string): Promise<void> {
     limiter: 'express-rate-limit',
     session: 'express-session',
     keyv: 'keyv',
-    testing: 'quorate/testing',
+    testing: 'quorate-kv/testing',
     sdk: name,
     limits: `${name}/express-rate-limit`,
     sessions: `${name}/express-session`,
@@ -116,7 +116,7 @@ describe('with the libraries of examples/stores', { timeout: 120_000 }, () => {
   test.for(PACKAGES)('the stores of %s pass the tests of the example and a type check', async (name) => {
     const dir = `with-${name}`;
     for (const file of paths('examples/stores').filter((each) => each.endsWith('.mjs'))) {
-      const text = readText(file).replaceAll(/'quorate(?!\/testing)(?=['/])/gu, `'${name}`);
+      const text = readText(file).replaceAll(/'quorate-kv(?!\/testing)(?=['/])/gu, `'${name}`);
       await installed.write(path.join(dir, path.basename(file)), text);
     }
     const compilerOptions = {

@@ -25,7 +25,7 @@ export async function installClient(): Promise<InstalledPackage> {
   return await install(tmpdir(), [packClient]);
 }
 
-/** Installs `quorate` and `quorate-client` in a new project below `parent`. */
+/** Installs `quorate-kv` and `quorate-kv-client` in a new project below `parent`. */
 export async function installBothPackages(parent = tmpdir()): Promise<InstalledPackage> {
   return await install(parent, [pack, packClient]);
 }

@@ -12,13 +12,13 @@ import { promisify } from 'node:util';
 const DEVELOPMENT = 'cdx:npm:package:development';
 
 /** The package with the SDK alone (pack-client.mjs), and the packages whose code it installs or bundles. */
-export const CLIENT = { name: 'quorate-client', contains: ['msgpackr', 'ws'] };
+export const CLIENT = { name: 'quorate-kv-client', contains: ['msgpackr', 'ws'] };
 
 /**
  * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the
  * development dependencies that the build has copied into `dist/` (bundle.mjs).
  * @param {string} root of the repository, after a build
- * @param {typeof CLIENT} [part] the package to describe, if not `quorate`
+ * @param {typeof CLIENT} [part] the package to describe, if not `quorate-kv`
  */
 export async function listOfPackages(root, part) {
   const args = ['sbom', '--package-lock-only', '--sbom-format', 'cyclonedx'];
@@ -46,7 +46,7 @@ export async function listOfPackages(root, part) {
     .filter(({ ref }) => refs.has(ref))
     .map(({ ref, dependsOn }) => ({ ref, dependsOn: dependsOn.filter((each) => refs.has(each)) }));
   // npm uses the directory name as the package name.
-  const ownName = part?.name ?? 'quorate';
+  const ownName = part?.name ?? 'quorate-kv';
   const purl = `pkg:npm/${ownName}@${own.version}`;
   const metadata = { ...list.metadata, component: { ...own, name: ownName, purl } };
   return `${JSON.stringify({ ...list, metadata, components, dependencies }, null, 2)}\n`;

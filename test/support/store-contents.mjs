@@ -1,6 +1,6 @@
 /**
  * Returns everything that a client can read, as JSON.
- * @param {Awaited<ReturnType<typeof import('quorate').connect>>} db
+ * @param {Awaited<ReturnType<typeof import('quorate-kv').connect>>} db
  */
 export async function contentsOf(db) {
   const entries = [];

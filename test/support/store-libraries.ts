@@ -14,7 +14,7 @@ export function storeLibraries({ withTestTools = false } = {}): readonly string[
     ([name]) => withTestTools || name.startsWith('@types/'),
   );
   return [...Object.entries(manifest.dependencies), ...tools]
-    .filter(([name]) => name !== 'quorate')
+    .filter(([name]) => name !== 'quorate-kv')
     .map((library) => library.join('@'));
 }
 

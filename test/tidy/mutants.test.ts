@@ -34,7 +34,7 @@ test('an edit is rejected if its text is missing or ambiguous, whatever its whit
   const edit = { file: 'package.json', replace: '' };
   expect(() => editedSources([{ ...edit, find: 'no such text' }])).toThrow(/0 times, not once\. Update/u);
   expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighboring line/u);
-  expect(editedSources([{ ...edit, find: '{ "name":\n"quorate",' }]).get(edit.file)).toMatch(
+  expect(editedSources([{ ...edit, find: '{ "name":\n"quorate-kv",' }]).get(edit.file)).toMatch(
     /^\s+"version"/u,
   );
 });

@@ -13,8 +13,9 @@ import { readText, textFiles } from './repository.ts';
 type Files = ReadonlyMap<string, string>;
 
 const DATE = '2030-02-03';
-const INSTALL_BY_NAME =
-  /\b(?:(?:npm|pnpm|yarn|bun|deno) (?:i|install|add|dlx)(?: -\S+)*|npx(?: -y| --yes)?|bunx) (?:npm:)?quorate(?:-client)?(?![\w/-])/u;
+/** Matches a command that may download a package, up to the name. `npx --no` never downloads. */
+const DOWNLOAD = String.raw`\b(?:(?:npm|pnpm|yarn|bun|deno) (?:i|install|add|dlx)|npm exec|p?npx|bunx)(?: (?!--no )-\S+)* (?:npm:)?`;
+const INSTALL_BY_NAME = new RegExp(String.raw`${DOWNLOAD}quorate-kv(?:-client)?(?![\w/-])`, 'u');
 const FOR_CONTRIBUTORS = /^(?:test\/|scripts\/|docs\/internals\/|CONTRIBUTING)/u;
 
 const today: Files = new Map(textFiles().map(({ path, text }) => [path, text]));
@@ -27,6 +28,11 @@ function filesWith(files: Files, pattern: RegExp, ignored = FOR_CONTRIBUTORS): r
 function withEdit(files: Files, path: string, before: string, after: string): Files {
   return new Map(files).set(path, files.get(path)?.replace(before, after) ?? '');
 }
+
+test('nothing downloads or imports the unrelated package that has the name of our command', () => {
+  const unrelated = new RegExp(String.raw`${DOWNLOAD}quorate(?![\w-])|(?:from |require\()'quorate['/]`, 'u');
+  for (const files of [today, released]) expect(filesWith(files, unrelated, /^test\/tidy\//u)).toEqual([]);
+});
 
 /** Until the first release, these names could belong to anybody on npm. */
 test('pages install the packages by name only after the first release', () => {

@@ -32,7 +32,7 @@ export async function open(targets, checkout, tls) {
 
 /**
  * Receives events until the watch ends.
- * @param {import('quorate').Watch} watch
+ * @param {import('quorate-kv').Watch} watch
  * @param {(value: Uint8Array) => void}
  * hear
  */

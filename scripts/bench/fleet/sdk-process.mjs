@@ -63,7 +63,7 @@ function connectToAll() {
   return connect(`quorate://${targets.join(',')}`, { tls, lazy: true });
 }
 
-/** @param {import('quorate').Db} db */
+/** @param {import('quorate-kv').Db} db */
 async function watchChanges(db) {
   const watch = db.watch(SHARED_KEY);
   await watch.started();
@@ -112,7 +112,7 @@ async function writeChanges() {
   }
 }
 
-/** @param {import('quorate').Db | undefined} db @param {number} change */
+/** @param {import('quorate-kv').Db | undefined} db @param {number} change */
 async function attemptChange(db, change) {
   try {
     await db?.put(SHARED_KEY, 'changed', { ifVersion: change - 1 });

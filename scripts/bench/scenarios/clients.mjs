@@ -3,7 +3,7 @@ import { sdkOf } from '../checkout.mjs';
 /**
  * Connects clients of the SDK in this process to the leader, and closes them after `use`.
  * @param {import('../workloads.mjs').Trial} trial @param {number} count
- * @param {(dbs: readonly import('quorate').Db[]) => Promise<import('../workloads.mjs').Figures>} use
+ * @param {(dbs: readonly import('quorate-kv').Db[]) => Promise<import('../workloads.mjs').Figures>} use
  */
 export async function withClients({ contender: { checkout }, instance }, count, use) {
   if (checkout === undefined) throw new Error('this contender is not Quorate');

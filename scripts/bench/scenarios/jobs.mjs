@@ -8,7 +8,7 @@ import { cpuBetween, readCpu } from '../processes.mjs';
 import { withClients } from './clients.mjs';
 
 /**
- * @typedef {import('quorate').Db} Db
+ * @typedef {import('quorate-kv').Db} Db
  * @typedef {import('../workloads.mjs').Trial} Trial
  * @typedef {import('../workloads.mjs').Figures} Figures
  */

@@ -42,7 +42,7 @@ export function putsDuringTransfers(trial) {
 
 /**
  * @param {import('../workloads.mjs').Trial} trial
- * @param {import('quorate').Db} db
+ * @param {import('quorate-kv').Db} db
  * @param {() => number} countPuts
  */
 async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {

@@ -60,7 +60,7 @@ async function copyProject(copy) {
   await symlink(path.join(ROOT, 'node_modules'), path.join(copy, 'node_modules'));
   const manifest = path.join(copy, 'examples/stores/package.json');
   const libraries = Object.entries(JSON.parse(await readFile(manifest, 'utf8')).dependencies)
-    .filter(([name]) => name !== 'quorate')
+    .filter(([name]) => name !== 'quorate-kv')
     .map((library) => library.join('@'));
   // With the manifest, npm would also install the example's test tools.
   await rm(manifest);

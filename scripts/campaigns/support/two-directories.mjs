@@ -1,5 +1,5 @@
 import { cp } from 'node:fs/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { Cluster } from '../../../test/support/harness/cluster.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';

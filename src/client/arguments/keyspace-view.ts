@@ -26,7 +26,7 @@ export interface SizeLimits {
   readonly maxValueBytes?: number | undefined;
 }
 
-/** Not a symbol, because the types of the packages `quorate` and `quorate-client` must be interchangeable. */
+/** Not a symbol, because the types of the packages `quorate-kv` and `quorate-kv-client` must be interchangeable. */
 export const VIEW_PROPERTY = '~view';
 
 /** A client, or a view returned by its `namespace` or `withCodec` method. */

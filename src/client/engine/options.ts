@@ -1,5 +1,5 @@
 /**
- * The options of the engine's parts. They stand apart, so that `quorate-client` needs no declarations of
+ * The options of the engine's parts. They stand apart, so that `quorate-kv-client` needs no declarations of
  * those parts.
  */
 import type { SessionOptions } from './sessions/session-manager.ts';

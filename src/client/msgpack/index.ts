@@ -1,5 +1,5 @@
 /**
- * `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications
+ * `quorate-kv/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications
  * need it.
  */
 import { Packr } from 'msgpackr/pack';

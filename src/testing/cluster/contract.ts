@@ -1,4 +1,4 @@
-/** The public types of `quorate/testing`. */
+/** The public types of `quorate-kv/testing`. */
 import type { NodeSettingOptions } from '../../server/config/setting-options.ts';
 
 /** The settings that a test cluster chooses itself. */

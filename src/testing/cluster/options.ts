@@ -48,7 +48,7 @@ export function checkOptions(
   requireObject('settings', settings, example);
   const reserved = [...RESERVED_SETTINGS, 'port'].find((key) => key in settings);
   if (reserved !== undefined) {
-    const hint = 'use startNode from quorate/server to control all settings';
+    const hint = 'use startNode from quorate-kv/server to control all settings';
     throw optionError(`the setting "${reserved}" is managed by the test cluster`, hint);
   }
   // A test needs little disk space, so it must not wait for the reserve that protects a real node.

@@ -1,5 +1,5 @@
 /**
- * Runs the fault matrix on the containers of `quorate/testing`, and adds the faults of disks and clocks to
+ * Runs the fault matrix on the containers of `quorate-kv/testing`, and adds the faults of disks and clocks to
  * them.
  */
 import { chmod, mkdtemp } from 'node:fs/promises';

@@ -13,7 +13,7 @@ import { type InstalledPackage, installBothPackages } from '../../support/instal
 import { provideRuntimes, RUNTIMES, VERSIONS } from '../../support/programs/javascript-runtimes.mjs';
 import { readText } from '../../tidy/repository.ts';
 
-const PACKAGES = ['quorate', 'quorate-client'];
+const PACKAGES = ['quorate-kv', 'quorate-kv-client'];
 const BOTH_OK = 'ok ok';
 
 let project: InstalledPackage;
@@ -79,7 +79,7 @@ test('Node.js, Bun and Deno use certificates, and get the same errors without th
   await project.write(
     'secured.mjs',
     `import { readFileSync } from 'node:fs';
-     import { connect } from 'quorate-client';
+     import { connect } from 'quorate-kv-client';
      import { both } from './both.mjs';
      const [url, tls] = ${JSON.stringify([secured.endpoints, secured.nodes[0]?.tls])};
      const ca = readFileSync(tls + '/ca.crt', 'utf8');
@@ -214,7 +214,7 @@ test.each(['node', 'jsdom'])(
   async (environment) => {
     await project.write(
       'jest/sdk.test.cjs',
-      `const { both } = require('../both.cjs'); const { startTestCluster } = require('quorate/testing');\n${TEST}`,
+      `const { both } = require('../both.cjs'); const { startTestCluster } = require('quorate-kv/testing');\n${TEST}`,
     );
     const config = {
       roots: ['jest'],
@@ -235,7 +235,7 @@ test.each([
   async (environment, pool) => {
     await project.write(
       'vitest/sdk.test.mjs',
-      `import { both } from '../both.mjs'; import { startTestCluster } from 'quorate/testing';\n${TEST}`,
+      `import { both } from '../both.mjs'; import { startTestCluster } from 'quorate-kv/testing';\n${TEST}`,
     );
     await project.run(program('vitest'), [
       'run',

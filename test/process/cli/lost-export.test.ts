@@ -204,7 +204,7 @@ test.for(['complete', 'compacted'])(
     const local = script.replace(/connect\(.*\)/u, `connect('quorate://${cluster.node('n3').client}')`);
     await writeFile(path.join(cwd, 'script.mjs'), local);
     await mkdir(path.join(cwd, 'node_modules'));
-    await symlink(ROOT, path.join(cwd, 'node_modules', 'quorate'));
+    await symlink(ROOT, path.join(cwd, 'node_modules', 'quorate-kv'));
     for (const outcome of ['restored', 'exists']) {
       const { stdout } = await promisify(execFile)(process.execPath, ['script.mjs'], { cwd });
       expect(stdout).toBe(keys.map((key) => `${key} ${outcome}\n`).join(''));

@@ -4,7 +4,7 @@
  */
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';

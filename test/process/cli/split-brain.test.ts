@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { cp, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';

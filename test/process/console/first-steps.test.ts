@@ -62,9 +62,11 @@ async function followReadme(reader: Reader, nodes: 3 | 5): Promise<{ shell: Demo
   const blocks = new CodeBlocks('README.md');
   const example = blocks.next();
   // The README uses a clone until the first release, and the installed package afterward.
-  const [startThree = ''] = /npm start|npx quorate demo/u.exec(blocks.next().join('\n')) ?? [];
+  const [startThree = ''] = /npm start|npx quorate-kv demo/u.exec(blocks.next().join('\n')) ?? [];
   const [, startFive = ''] = /`([^`]* --nodes 5)`/u.exec(readText('README.md')) ?? [];
-  const shell = await reader.startDemo(nodes === 3 ? startThree : startFive);
+  // In a clone, npx finds the command only by its own name.
+  const start = (nodes === 3 ? startThree : startFive).replace('npx quorate-kv', 'npx --no -- quorate');
+  const shell = await reader.startDemo(start);
 
   const outputs: string[] = [];
   for (const line of blocks.next()) outputs.push(await shell.type(line));

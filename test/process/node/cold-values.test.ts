@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { symlink, truncate } from 'node:fs/promises';
 import path from 'node:path';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 import { expect, test } from 'vitest';
 
 import { Cluster } from '../../support/harness/cluster.mjs';

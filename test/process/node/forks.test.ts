@@ -4,7 +4,7 @@
  * @module-tag long
  */
 import { cp, rename, rm } from 'node:fs/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 import { expect, test } from 'vitest';
 
 import { caughtUp, stateOf } from '../../support/agreement.ts';

@@ -39,7 +39,7 @@ import { constants, setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { Cluster } from '../harness/cluster.mjs';
 import { waitFor } from '../harness/wait-for.mjs';

@@ -19,7 +19,7 @@ await engine.close();
 console.log(JSON.stringify(result));`;
 
 /**
- * Returns the name of the base image of `quorate/testing`, which has Node.js.
+ * Returns the name of the base image of `quorate-kv/testing`, which has Node.js.
  * @param {Env} env
  * @returns {Promise<string>}
  */

@@ -1,4 +1,4 @@
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { Processes } from './processes.mjs';
 import { bridged, inChain, inRing, partitioned } from './shapes.mjs';

@@ -1,7 +1,7 @@
 /** Simulates power cuts under load in sequence, and checks the data after each. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pass } from 'node:timers/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { buildMachineFaults } from '../faults/machine-faults.mjs';
 import { PowerCutsUnsupported } from './missing.mjs';

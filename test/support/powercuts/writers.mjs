@@ -3,7 +3,7 @@ import { waitFor } from '../harness/wait-for.mjs';
 /**
  * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
  * value is derived from the key.
- * @typedef {Awaited<ReturnType<typeof import('quorate').connect>>} Database
+ * @typedef {Awaited<ReturnType<typeof import('quorate-kv').connect>>} Database
  * @typedef {ReadonlyMap<string, number>} Notes the revision that each acknowledged key was given
  */
 

@@ -7,7 +7,7 @@
  *   write VALUE   {"code": null}, or FENCED if another program holds the lock
  */
 import { createInterface } from 'node:readline';
-import { connect, QuorateError } from 'quorate';
+import { connect, QuorateError } from 'quorate-kv';
 
 const [url = '', name = '', guarded = '', ttlMs = ''] = process.argv.slice(2);
 const db = await connect(url, { discover: false });

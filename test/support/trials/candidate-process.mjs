@@ -8,7 +8,7 @@
  *   {"rejected": 42}   a write was too late: FENCED
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect, QuorateError } from 'quorate';
+import { connect, QuorateError } from 'quorate-kv';
 
 const WRITE_EVERY_MS = 20;
 
@@ -25,7 +25,7 @@ async function stand() {
 
 /**
  * Ignores `lost`, so that only the store prevents late writes.
- * @param {import('quorate').LockHandle} leadership
+ * @param {import('quorate-kv').LockHandle} leadership
  */
 async function lead(leadership) {
   const { token } = leadership;

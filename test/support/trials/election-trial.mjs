@@ -13,7 +13,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { Leftovers } from '../harness/leftovers.mjs';
 import { waitFor } from '../harness/wait-for.mjs';

@@ -89,7 +89,7 @@ export function releasedFiles(original, owner, date) {
   replace('cluster/helm/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gmu, version);
   for (const file of CLONE_COMPOSE_FILES) replace(file, /(?<=image: quorate:).*/u, version);
   for (const file of ['package.json', 'package-lock.json']) {
-    replace(file, /(?<="name": "quorate",\s+"version": ")[^"]+/gu, version);
+    replace(file, /(?<="name": "quorate-kv",\s+"version": ")[^"]+/gu, version);
   }
   replace('CHANGELOG.md', CHANGELOG_HEADING, `## ${version} – ${date}`);
   return files;

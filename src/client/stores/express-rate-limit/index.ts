@@ -1,4 +1,4 @@
-/** `quorate/express-rate-limit`: a store for rate limits that all instances of an application share. */
+/** `quorate-kv/express-rate-limit`: a store for rate limits that all instances of an application share. */
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
 import { clampTtl, deadlineOptions, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';

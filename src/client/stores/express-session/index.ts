@@ -1,5 +1,5 @@
 /**
- * `quorate/express-session`: a session store. It is a separate entry point because it imports
+ * `quorate-kv/express-session`: a session store. It is a separate entry point because it imports
  * `express-session`.
  */
 // oxlint-disable typescript/no-misused-promises, promise/no-callback-in-promise -- methods offer both styles

@@ -1,4 +1,4 @@
-/** `quorate/keyv`: a storage adapter for Keyv. */
+/** `quorate-kv/keyv`: a storage adapter for Keyv. */
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
 import { readRecord, scanRecords, writeRecord } from '../records.ts';

@@ -3,7 +3,7 @@
  * watches. It prints one line of JSON with its totals after each round.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const PAUSE_MS = 100;
 const LOCK = 'load';

@@ -122,14 +122,14 @@ export class Site {
   async #installPrograms(): Promise<void> {
     const modules = path.join(this.#dir, 'modules');
     for (const each of ['home', 'bin', 'modules', 'machines']) await mkdir(path.join(this.#dir, each));
-    await symlink(ROOT, path.join(modules, 'quorate'));
+    await symlink(ROOT, path.join(modules, 'quorate-kv'));
     // Scripts in the operator's directory import the SDK from here.
     await symlink(modules, path.join(this.#dir, 'node_modules'));
     await writeFile(path.join(this.#dir, 'exported'), '');
     const scripts = {
       ...Object.fromEntries(Object.keys(NOT_RUN).map((name) => [name, ''])),
       ...IMITATED,
-      quorate: `exec "${process.execPath}" "${modules}/quorate/dist/bin/quorate.js" "$@"`,
+      quorate: `exec "${process.execPath}" "${modules}/quorate-kv/dist/bin/quorate.js" "$@"`,
     };
     for (const [name, script] of Object.entries(scripts)) {
       await writeFile(path.join(this.#dir, 'bin', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });

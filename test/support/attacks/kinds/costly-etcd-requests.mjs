@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
-import { connect as connectToCluster } from 'quorate';
+import { connect as connectToCluster } from 'quorate-kv';
 
 import { withPrefix } from '../../etcd/grpc-frames.mjs';
 

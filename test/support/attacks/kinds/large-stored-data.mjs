@@ -1,5 +1,5 @@
 import { on } from 'node:events';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { frameOf } from '../many-writes.mjs';
 import { connectRaw } from '../raw-client.mjs';

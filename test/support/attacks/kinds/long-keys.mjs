@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;

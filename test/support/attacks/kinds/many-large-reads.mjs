@@ -1,4 +1,4 @@
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 import { connectRaw } from '../raw-client.mjs';
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:http';
-import { connect } from 'quorate';
+import { connect } from 'quorate-kv';
 
 const MIB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect as connectToCluster } from 'quorate';
+import { connect as connectToCluster } from 'quorate-kv';
 
 const VALUE = new Uint8Array(1024 * 1024 - 1_024).fill(1);
 const LINGER_MS = 3_000;

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect as connectToCluster } from 'quorate';
+import { connect as connectToCluster } from 'quorate-kv';
 
 /** JSON needs six characters for each of these bytes. */
 const VALUE = new Uint8Array(1024 * 1024).fill(1);

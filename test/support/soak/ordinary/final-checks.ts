@@ -3,7 +3,7 @@
  * data.
  */
 import path from 'node:path';
-import type { Db } from 'quorate';
+import type { Db } from 'quorate-kv';
 
 import { caughtUp, stateOf } from '../../agreement.ts';
 import { Cluster } from '../../harness/cluster.mjs';

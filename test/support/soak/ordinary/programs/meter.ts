@@ -2,7 +2,7 @@
  * Increments counters in bursts, which fills the history at little cost. Each result shows a lost or repeated
  * write.
  */
-import { QuorateError } from 'quorate';
+import { QuorateError } from 'quorate-kv';
 
 import { RETAINED_REVISIONS } from '../resources.ts';
 import { check, done, failed, Program } from './program.ts';

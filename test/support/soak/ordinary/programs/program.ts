@@ -2,7 +2,7 @@
  * What the programs of the long run share: their settings, their loops, and their messages to the harness.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type Db, QuorateError } from 'quorate';
+import { connect, type Db, QuorateError } from 'quorate-kv';
 
 export interface ProgramSettings {
   readonly name: string;

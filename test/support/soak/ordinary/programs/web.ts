@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Namespace } from 'quorate';
+import type { Namespace } from 'quorate-kv';
 
 import { check, done, failed, Program, send } from './program.ts';
 

@@ -5,7 +5,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Job, Leadership } from 'quorate';
+import type { Job, Leadership } from 'quorate-kv';
 
 import { check, done, failed, Program } from './program.ts';
 
