@@ -1,9 +1,10 @@
 /** Reads the users and roles of a running etcd. Only its snapshot has the hashes of their passwords. */
 import { randomUUID } from 'node:crypto';
-import { open, unlink } from 'node:fs/promises';
+import { unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { open } from '../base/open-file.ts';
 import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import { AuthStatusResponse, RolesResponse, UserListResponse } from '../etcd/schema/auth.ts';
 import { EmptyMessage, SnapshotResponse } from '../etcd/schema/cluster.ts';

@@ -1,9 +1,10 @@
 /** `quorate import` and `quorate export`. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { resolve as absolutePath } from 'node:path';
 
+import { open } from '../../base/open-file.ts';
 import {
   ClusterImport,
   type CutoverOptions,

@@ -1,7 +1,8 @@
 /** Writes a snapshot file, and meanwhile reads it back and verifies it. */
 import { readSync, writeFileSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 
+import { open } from '../../base/open-file.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { errorWithHint, wrapError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';

@@ -2,12 +2,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream, existsSync } from 'node:fs';
-import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, realpath, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
+import { open } from '../../base/open-file.ts';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
@@ -70,7 +71,10 @@ export async function replaceFile(name: string, content: string | AsyncIterable<
   const temporary = `${file}.${randomBytes(4).toString('hex')}.new`;
   using _ = deleteAtExit(temporary);
   try {
-    await writeFile(temporary, content, { flag: 'wx', mode: 0o600, flush: true });
+    await using target = await open(temporary, 'wx', 0o600);
+    // Under Yarn's Plug'n'Play, `writeFile` does not accept an iterable.
+    for await (const part of typeof content === 'string' ? [content] : content) await target.writeFile(part);
+    await target.sync();
     await rename(temporary, file);
   } catch (cause) {
     await rm(temporary, { force: true }).catch(() => {});

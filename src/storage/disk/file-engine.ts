@@ -1,9 +1,10 @@
 /** Implements `FileEngine` with node:fs, for the files of a data directory that are outside LevelDB. */
 import { closeSync, constants, open, write } from 'node:fs';
-import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
 
+import { open as openHandle } from '../../base/open-file.ts';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { temporaryName } from '../directory/directory-inspection.ts';

@@ -12,10 +12,10 @@
  *                                                   come in bulk (request-auditor.ts)
  */
 import { constants } from 'node:fs';
-import { open } from 'node:fs/promises';
 
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import { Deferred } from '../../../base/deferred.ts';
+import { open } from '../../../base/open-file.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';

@@ -3,8 +3,8 @@
  * user of the machine could edit it to gain access.
  */
 import { constants } from 'node:fs';
-import { open } from 'node:fs/promises';
 
+import { open } from '../../../base/open-file.ts';
 import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
 

@@ -1,7 +1,8 @@
 /** An archive directory on this machine's disk. */
-import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
+import { open } from '../../../base/open-file.ts';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { acquireDirectoryLock } from '../../../storage/disk/lock.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';

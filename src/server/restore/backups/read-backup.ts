@@ -1,7 +1,8 @@
 /** Reads a backup file and reports corruption, with the number of the chunk and its position in the file. */
 import { createHash, type Hash } from 'node:crypto';
-import { open, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 
+import { open } from '../../../base/open-file.ts';
 import {
   assertFeatureLevel,
   chunkRange,
