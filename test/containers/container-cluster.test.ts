@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { startContainerCluster } from '../../src/testing/index.ts';
@@ -103,6 +103,20 @@ test('nodes that cannot be reached fail the start with their address and what to
     code: 'RESOURCE_UNAVAILABLE',
     message: expect.stringMatching(/n1 at 127\.0\.0\.1:\d+: .*published ports/u),
   });
+});
+
+test('local images are not pulled from a registry mirror, but missing images are', IN_DOCKER, async () => {
+  const ownImage = 'quorate-test:own';
+  await run('docker', ['tag', nodeImage(), ownImage]);
+  vi.stubEnv('TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX', '127.0.0.1:1/mirror/');
+  onTestFinished(async () => {
+    vi.unstubAllEnvs();
+    await run('docker', ['image', 'rm', ownImage]);
+  });
+  for (const options of [{}, { image: ownImage }]) await (await startContainerCluster(options)).close();
+  await expect(startContainerCluster({ image: 'missing' })).rejects.toThrow(
+    'pull image 127.0.0.1:1/mirror/missing',
+  );
 });
 
 test.each([

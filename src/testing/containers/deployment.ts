@@ -2,9 +2,12 @@
  * The network, hosts and images of one cluster. `startContainerCluster` and the fault matrix run their nodes
  * on it.
  */
+
+import { messageOf } from '../../wire/thrown.ts';
 import { settleAll } from '../cluster/settle-all.ts';
+import { removeScope } from './docker.ts';
 import { Engine } from './engine.ts';
-import { ensureBaseImage, ensureNodeImage, pullImage } from './images.ts';
+import { ensureBaseImage, ensureCustomImage, ensureNodeImage } from './images.ts';
 import { nodeCommand, PEER_PORT } from './node-command.ts';
 import { NodeContainer, type NodeContainerOptions } from './node-container.ts';
 import { PacketNetwork } from './packet-network.ts';
@@ -40,10 +43,19 @@ export class Deployment {
       const base = await ensureBaseImage(engine);
       const image = await (plan.image === undefined
         ? ensureNodeImage(engine, base)
-        : pullImage(engine, plan.image));
-      await engine.createNetwork();
+        : ensureCustomImage(engine, plan.image));
       const addPod = (name: string): Promise<Pod> => startPod(engine, base, `${engine.scope}-${name}`, plan);
-      const pods = await settleAll(plan.ids.map(async (id) => [id, await addPod(id)] as const));
+      const startPods = async (bindAddress: string) => {
+        await engine.createNetwork(bindAddress);
+        return await settleAll(plan.ids.map(async (id) => [id, await addPod(id)] as const));
+      };
+      // The nodes have no TLS, so their ports are open only on the address that this process uses. An engine
+      // behind NAT does not have that address, and must listen on all interfaces.
+      const pods = await startPods(engine.host).catch(async (error: unknown) => {
+        if (!messageOf(error).includes('assign requested address')) throw error;
+        await removeScope(engine.docker, engine.scope);
+        return await startPods('0.0.0.0');
+      });
       const deployment = new Deployment(engine, image, new Map(pods), addPod);
       await deployment.network.open();
       return await use(deployment);

@@ -20,7 +20,11 @@ export async function connectToDocker(): Promise<DockerConnection> {
   // An optional peer dependency: applications that use only `startTestCluster` do not have it.
   const library = await import('testcontainers').catch((cause: unknown) => {
     const problem = `failed to load the testcontainers package (${messageOf(cause)})`;
-    throw unavailableError(problem, 'run npm install --save-dev testcontainers@11', cause);
+    throw unavailableError(
+      problem,
+      'run npm install --save-dev testcontainers@11, or add it with pnpm or Yarn',
+      cause,
+    );
   });
   // testcontainers tries several addresses, and reports why each one failed only to its debug log.
   const { log } = library;

@@ -18,6 +18,8 @@ export type EngineContainer = ReturnType<Docker['getContainer']>;
 export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];
 
 const REAPER = new URL('../dist/testing/containers/reaper.js', CODE_DIRECTORY);
+/** Under Yarn's Plug'n'Play, the reaper needs these options to load. Others, such as a debugger's, could stop it. */
+const YARN_LOADER_OPTIONS = /--[\w-]+[ =](?:"[^"]*\.pnp\.[^"]*"|\S*\.pnp\.\S+)/gu;
 const DAY_MS = 86_400_000;
 
 export class Engine {
@@ -46,7 +48,10 @@ export class Engine {
     this.#reaper = spawn(process.execPath, [fileURLToPath(REAPER), this.scope, this.dir], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
-      env: { ...process.env, NODE_OPTIONS: '' },
+      env: {
+        ...process.env,
+        NODE_OPTIONS: process.env['NODE_OPTIONS']?.match(YARN_LOADER_OPTIONS)?.join(' ') ?? '',
+      },
     });
     this.#reaperEnded = new Promise((resolve) => {
       this.#reaper.once('close', resolve);
@@ -66,14 +71,14 @@ export class Engine {
     }
   }
 
-  async createNetwork(): Promise<void> {
+  /** `bindAddress` is the IPv4 address of the engine's host on which ports are published. */
+  async createNetwork(bindAddress: string): Promise<void> {
     await this.docker.createNetwork({
       Name: this.scope,
       Driver: 'bridge',
       Labels: { [SCOPE_LABEL]: this.scope },
       Options: {
-        // The nodes have no TLS, so their ports are open only on the address that this process uses.
-        'com.docker.network.bridge.host_binding_ipv4': this.host,
+        'com.docker.network.bridge.host_binding_ipv4': bindAddress,
         // Peers must see each other's real addresses, and containers need no other network.
         'com.docker.network.bridge.enable_ip_masquerade': 'false',
       },
@@ -91,8 +96,12 @@ export class Engine {
   /** Returns a container whose start waits for nothing, even if its process exits immediately. */
   newContainer(image: string): GenericContainer {
     const { GenericContainer: Container, Wait } = this.library;
+    const container = new Container(image);
+    // After `exposeHostPorts`, testcontainers connects all containers except its helpers to another network.
+    // That fails for a node, and would bypass the packet filter of its host.
+    Reflect.set(container, 'isHelperContainer', () => true);
     return (
-      new Container(image)
+      container
         .withAutoCleanup(false)
         .withLabels({ [SCOPE_LABEL]: this.scope })
         .withWaitStrategy(Wait.forAll([]))

@@ -28,22 +28,27 @@ export function packageFiles(): ImageFiles {
   ];
 }
 
-/**
- * Puts each dependency below the package that needs it, which is right for the layouts of npm and of pnpm.
- */
+/** Puts each dependency below the package that needs it, which suits the layout of every package manager. */
 function dependencyFiles(target: string, dir: string, dependents: readonly string[]): ImageFiles {
   const manifest = path.join(dir, 'package.json');
   const { dependencies = {} }: { dependencies?: object } = JSON.parse(readFileSync(manifest, 'utf8'));
-  // The same directories for every name. A real name could be that of a built-in module, such as `buffer`.
-  const searched = createRequire(manifest).resolve.paths('any-package') ?? [];
   return Object.keys(dependencies).flatMap((name) => {
-    const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
-    if (found === undefined) throw new Error(`${name} (required by ${dir}) not found in node_modules`);
     const below = `${target}/node_modules/${name}`;
-    const source = realpathSync(found);
+    const source = findPackage(name, manifest);
     if (dependents.includes(source)) return [];
     return [...directoryFiles(below, source), ...dependencyFiles(below, source, [...dependents, dir])];
   });
+}
+
+/** Returns the directory of the dependency `name` of the package whose package.json is `manifest`. */
+function findPackage(name: string, manifest: string): string {
+  const require = createRequire(manifest);
+  // Yarn's Plug'n'Play has no node_modules. The slash excludes built-in modules, such as `buffer`.
+  if ('pnp' in process.versions) return require('pnpapi').resolveToUnqualified(`${name}/`, manifest);
+  const searched = require.resolve.paths(`${name}/`) ?? [];
+  const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
+  if (found === undefined) throw new Error(`${name} (required by ${manifest}) not found in node_modules`);
+  return realpathSync(found);
 }
 
 function directoryFiles(target: string, dir: string): ImageFiles {

@@ -18,6 +18,8 @@ import type { Engine } from './engine.ts';
 import { copyFiles, findProgram, type ImageFiles, packageFiles, programFiles } from './image-files.ts';
 import { NODE_UID } from './node-command.ts';
 
+/** Without a registry in the name, TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX would redirect it to the mirror. */
+const REPOSITORY = 'localhost/quorate-test';
 /** The base of cluster/Dockerfile. */
 const OFFICIAL_TAG = '24-bookworm-slim';
 /**
@@ -37,8 +39,8 @@ export async function ensureBaseImage(engine: Engine): Promise<string> {
     const file = findProgram(name);
     return file === undefined ? [] : [{ name, file }];
   });
-  const official = `quorate-test-base:${OFFICIAL_TAG}`;
-  const local = `quorate-test-base:local-${process.versions.node}-${tools.map(({ name }) => name).join('-')}`;
+  const official = `${REPOSITORY}-base:${OFFICIAL_TAG}`;
+  const local = `${REPOSITORY}-base:local-${process.versions.node}-${tools.map(({ name }) => name).join('-')}`;
   for (const image of [official, local]) if ((await imageId(engine, image)) !== null) return image;
   try {
     const from = await pullImage(engine, `node:${OFFICIAL_TAG}`);
@@ -47,9 +49,10 @@ export async function ensureBaseImage(engine: Engine): Promise<string> {
   } catch (cause) {
     if (process.platform !== 'linux' || !tools.some(({ name }) => name === 'nft')) {
       const advice =
-        'give Docker access to Docker Hub and the Debian mirrors, or on Linux install nftables on this host';
+        'give Docker access to Docker Hub (or set TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX to a mirror) and the Debian mirrors, or on Linux install nftables on this host';
       throw unavailableError(`failed to build the base image (${messageOf(cause)})`, advice, cause);
     }
+    process.stderr.write(`quorate: using this host's binaries as the base image (${messageOf(cause)})\n`);
   }
   const programs = [{ name: 'node', file: process.execPath }, ...tools];
   const files = await Promise.all(programs.map(({ name, file }) => programFiles(name, file)));
@@ -64,22 +67,31 @@ export async function ensureNodeImage(engine: Engine, base: string): Promise<str
   const files = packageFiles();
   const hash = createHash('sha256').update(String(await imageId(engine, base)));
   for (const [target, source] of files) hash.update(`\0${target}\0`).update(readFileSync(source));
-  const image = `quorate-test:${hash.digest('hex').slice(0, HASH_CHARS)}`;
+  const image = `${REPOSITORY}:${hash.digest('hex').slice(0, HASH_CHARS)}`;
   if ((await imageId(engine, image)) !== null) return image;
   const steps = [`FROM ${base}`, COPY_FILES, 'ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]'];
   return await build(engine, image, steps, files);
+}
+
+/** Returns a name of the user's image that testcontainers does not redirect. A local image needs no pull. */
+export async function ensureCustomImage(engine: Engine, image: string): Promise<string> {
+  const name = (await imageId(engine, image)) === null ? await pullImage(engine, image) : image;
+  if (engine.library.ImageName.fromString(name).string.startsWith(name)) return name;
+  const tag = String(await imageId(engine, name)).slice(-HASH_CHARS);
+  await engine.docker.getImage(name).tag({ repo: REPOSITORY, tag });
+  return `${REPOSITORY}:${tag}`;
 }
 
 /**
  * Pulls an image unless the engine has it. Returns its name, to which testcontainers may have added a
  * registry.
  */
-export async function pullImage(engine: Engine, image: string): Promise<string> {
+async function pullImage(engine: Engine, image: string): Promise<string> {
   const name = engine.library.ImageName.fromString(image);
   if ((await imageId(engine, name.string)) !== null) return name.string;
   using _ = showProgress(`pulling image ${name.string}`);
   await engine.client.image.pull(name).catch((cause: unknown) => {
-    throw new Error(`failed to pull image ${image}: ${messageOf(cause).trim()}`, { cause });
+    throw new Error(`failed to pull image ${name.string}: ${messageOf(cause).trim()}`, { cause });
   });
   return name.string;
 }
@@ -123,6 +135,7 @@ async function build(
   const output = await text(
     await engine.docker.buildImage({ context, src: ['Dockerfile', 'root'] }, options),
   );
+  engine.library.log.debug(output, { imageName: image });
   await rm(context, { recursive: true });
   if ((await imageId(engine, image)) !== null) return image;
   throw new Error(`failed to build ${image}:\n${output.split('\n').slice(-8).join('\n')}`);

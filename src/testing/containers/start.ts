@@ -15,15 +15,15 @@ import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
 
 /**
  * Starts a cluster in Docker containers, and resolves when all nodes are ready. It requires a running Docker
- * Engine and the `testcontainers` package. The first call builds the images `quorate-test-base` and
- * `quorate-test`, so give the test a long timeout.
+ * Engine and the `testcontainers` package. The first call builds the images `localhost/quorate-test-base` and
+ * `localhost/quorate-test`, so give the test a long timeout.
  *
  * Close the cluster with `await using` or `close()`. If this process exits first, a helper process removes
  * the containers, which have the label `dev.quorate.test`.
  *
  * Each node has a sidecar container with `NET_ADMIN` for its packet filter. The nodes do not use TLS. Their
  * ports are published on 127.0.0.1, or on the engine's address if the engine is remote or the test runs in a
- * container.
+ * container. An engine behind NAT publishes them on all its interfaces.
  *
  * @param options - The number of nodes, their settings and their image.
  * @throws

@@ -12,7 +12,7 @@ import { linesOf, run } from './command.mjs';
 /** @typedef {Readonly<Record<string, string>>} Env */
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const REPOSITORY = 'quorate-test';
+const REPOSITORY = 'localhost/quorate-test';
 const DOCKERFILE = 'cluster/Dockerfile';
 /** Types and source maps are most of the files, and a node does not load them. */
 const NOT_LOADED = /\.(?:d\.ts|map)$/u;
