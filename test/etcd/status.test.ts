@@ -29,3 +29,12 @@ test('the status has the fields of etcd 3.6, and the metrics have the member ID 
   });
   expect(status.dbSizeQuota).toBeGreaterThan(status.dbSize);
 });
+
+test('no number in the status of a new cluster is 0, because etcdctl divides by the size', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  using connection = new EtcdConnection((await cluster.leader()).client);
+  const { header, ...status } = await connection.call(STATUS, {});
+  expect(Object.entries({ ...header, ...status }).filter(([, value]) => value === 0 || value === 0n)).toEqual(
+    [],
+  );
+});

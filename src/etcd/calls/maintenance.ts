@@ -17,6 +17,8 @@ const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, fil
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
 const SHA256_BYTES = 32;
+/** Reported as the free space while that is unknown. */
+const ETCD_DEFAULT_QUOTA_BYTES = 2 ** 31;
 
 /** Needs a login but no permission, as in etcd from 3.5.32 on. Applications call it to learn the version. */
 export async function status(
@@ -28,8 +30,8 @@ export async function status(
   return {
     header: responseHeader(call, cluster),
     version: ETCD_VERSION.etcdserver,
-    dbSize: cluster.valueBytes,
-    dbSizeInUse: cluster.valueBytes,
+    dbSize: cluster.storeBytes,
+    dbSizeInUse: cluster.storeBytes,
     leader: cluster.leader,
     raftIndex: cluster.commitIndex,
     raftTerm: cluster.term,
@@ -37,7 +39,7 @@ export async function status(
     errors: cluster.notReady === null ? [] : [`etcdserver: ${cluster.notReady}`],
     isLearner: cluster.members.some(({ id, isLearner }) => id === memberId && isLearner),
     storageVersion: ETCD_VERSION.etcdcluster,
-    dbSizeQuota: cluster.quotaBytes ?? 0,
+    dbSizeQuota: cluster.quotaBytes ?? cluster.storeBytes + ETCD_DEFAULT_QUOTA_BYTES,
     downgradeInfo: { enabled: false },
   };
 }

@@ -50,9 +50,9 @@ export interface EtcdCluster {
   readonly leader: bigint;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The total size of all stored values, including those of earlier revisions. */
-  readonly valueBytes: number;
-  /** An estimate of the `valueBytes` at which this node is full; null if it is unknown. */
+  /** The total size of all stored values, including those of earlier revisions. Never 0. */
+  readonly storeBytes: number;
+  /** An estimate of the `storeBytes` at which this node is full; null if it is unknown. */
   readonly quotaBytes: number | null;
   /** False while this node joins, and once its removal has begun. */
   readonly isMember: boolean;

@@ -119,7 +119,7 @@ const DERIVED: readonly MetricDefinition[] = [
   {
     name: 'etcd_mvcc_db_total_size_in_bytes',
     type: 'gauge',
-    help: 'Size of values in memory and on disk, including history. Reported to etcd clients as the database size.',
+    help: 'Size of values in memory and on disk, including history; at least 20 KiB. The database size for etcd clients.',
     value: ({ status }) => storeBytes(status),
   },
   {
@@ -208,8 +208,12 @@ export function etcdMetricsFrom(own: readonly MetricDefinition[]): readonly Metr
   return [...aliases, ...DERIVED];
 }
 
-function storeBytes({ values }: Pick<NodeStatus, 'values'>): number {
-  return values.memoryBytes + values.coldBytes;
+/** The size of a new etcd database. Its tools divide by the size, and `etcdctl` 3.7 panics if that is 0. */
+const MIN_STORE_BYTES = 20_480;
+
+/** Returns the database size that is reported to etcd's clients and dashboards. */
+export function storeBytes({ values }: Pick<NodeStatus, 'values'>): number {
+  return Math.max(MIN_STORE_BYTES, values.memoryBytes + values.coldBytes);
 }
 
 /**

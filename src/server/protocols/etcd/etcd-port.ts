@@ -26,7 +26,7 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
-import { quotaBytes } from '../../status/etcd-metrics.ts';
+import { quotaBytes, storeBytes } from '../../status/etcd-metrics.ts';
 import { ignoreApplyBacklog, notReadyReason } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import { etcdMemberId, etcdMembers } from './etcd-members.ts';
@@ -245,7 +245,7 @@ export class EtcdPort implements EtcdAdapterDeps {
 
   cluster(): EtcdCluster {
     const status = this.#deps.status();
-    const { term, leader, values } = status;
+    const { term, leader } = status;
     const full = status.rejectsGrowth ? new Set([...status.lowDiskMembers, ...status.lowMemoryMembers]) : [];
     return {
       term,
@@ -253,7 +253,7 @@ export class EtcdPort implements EtcdAdapterDeps {
       leader: leader === null ? 0n : etcdMemberId(leader, status),
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
-      valueBytes: values.memoryBytes + values.coldBytes,
+      storeBytes: storeBytes(status),
       quotaBytes: quotaBytes(status),
       isMember: status.hasVote || status.isReplica,
       notReady: notReadyReason(ignoreApplyBacklog(status), null),

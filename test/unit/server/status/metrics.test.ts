@@ -70,13 +70,13 @@ test.each(NATIVE_METRICS)('$name is a valid Prometheus name with a description',
 });
 
 test.each([
-  { fuller: 'the disk', freeBytes: 9_100, liveBytes: 75, quota: 10_000 },
-  { fuller: 'the heap', freeBytes: 9_100, liveBytes: 600, quota: 1_250 },
-  { fuller: 'a disk below its reserve', freeBytes: 50, liveBytes: 75, quota: 1_000 },
-  { fuller: 'a heap above its level', freeBytes: null, liveBytes: 900, quota: 1_000 },
+  { fuller: 'the disk', freeBytes: 900_100, liveBytes: 75, quota: 1_000_000 },
+  { fuller: 'the heap', freeBytes: 900_100, liveBytes: 600, quota: 125_000 },
+  { fuller: 'a disk below its reserve', freeBytes: 50, liveBytes: 75, quota: 100_000 },
+  { fuller: 'a heap above its level', freeBytes: null, liveBytes: 900, quota: 100_000 },
   { fuller: 'nothing', freeBytes: null, liveBytes: 75, quota: null },
 ])('the quota of etcd follows $fuller', ({ freeBytes, liveBytes, quota }) => {
-  const values = { memoryBytes: 400, coldBytes: 600, memoryReads: 0, coldReads: 0, budgetBytes: 0 };
+  const values = { memoryBytes: 40_000, coldBytes: 60_000, memoryReads: 0, coldReads: 0, budgetBytes: 0 };
   const heap = { liveBytes, limitBytes: 1_000 };
   expect(quotaBytes({ values, freeBytes, reserveBytes: 100, heap })).toBe(quota);
 });
