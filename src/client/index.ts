@@ -13,6 +13,7 @@ import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import { type ErrorCode, isErrorCode } from '../wire/errors.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
+import { canonicalHost } from '../wire/names/networks.ts';
 import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
@@ -139,9 +140,12 @@ function openWebSocket(
   events: SocketEvents,
   tls: ClientOptions,
 ): ClientSocket {
+  const host = new URL(url).hostname;
   const socket = new WebSocket(url, subprotocols, {
     // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
     rejectUnauthorized: true,
+    // A TLS server name has no trailing dot (RFC 6066 §3), and proxies written in Go reject one.
+    ...(host.endsWith('.') && { servername: canonicalHost(host) }),
     ...tls,
     ...TCP_OPTIONS,
     perMessageDeflate: false,

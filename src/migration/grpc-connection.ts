@@ -5,6 +5,7 @@ import { type ChannelOptions, Client, type ClientReadableStream, credentials, Me
 
 import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { MessageType, PartialMessage } from '../etcd/protobuf/message.ts';
+import { canonicalHost } from '../wire/names/networks.ts';
 import { isError } from '../wire/thrown.ts';
 
 type Pem = string | Uint8Array | undefined;
@@ -126,7 +127,7 @@ function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client 
   });
   // The library would send an IP address as the server name, which RFC 6066 forbids and Node.js 26 rejects.
   // The certificate is still checked against the address.
-  const serverName = isIP(host) === 0 ? host : 'unnamed.invalid';
+  const serverName = isIP(host) === 0 ? canonicalHost(host) : 'unnamed.invalid';
   return new Client(`dns:${hostname}:${port || 443}`, secure, {
     ...OPTIONS,
     'grpc.ssl_target_name_override': serverName,

@@ -11,6 +11,7 @@ import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 
 import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
+import { canonicalHost } from '../../wire/names/networks.ts';
 
 export interface CertificateWithKey {
   readonly certificate: X509Certificate;
@@ -129,7 +130,10 @@ function alternativeNamesOf({ hosts, previous }: CertificateSubject): x509.Gener
   const found = extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectAltName);
   const kept = found === undefined ? [] : AsnConvert.parse(found.extnValue, x509.SubjectAlternativeName);
   const added = hosts.map(
-    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: normalizeIp(host) }),
+    (host) =>
+      new x509.GeneralName(
+        isIP(host) === 0 ? { dNSName: canonicalHost(host) } : { iPAddress: normalizeIp(host) },
+      ),
   );
   return [...new Map([...kept, ...added].map((name) => [toDer(name).toString('hex'), name])).values()];
 }

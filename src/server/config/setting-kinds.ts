@@ -223,7 +223,7 @@ export const origin: SettingKind<string> = {
 export const hostName: SettingKind<string> = {
   metavar: 'HOST',
   parse: (raw) =>
-    typeof raw === 'string' && /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,252})$/.test(raw)
+    typeof raw === 'string' && /^[A-Za-z0-9][\w.-]{0,253}$/.test(raw)
       ? accept(raw.toLowerCase())
       : reject('a host name without a port'),
   show: (value) => value,

@@ -9,6 +9,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 
 import type { ErrorCode } from '../../wire/errors.ts';
+import { canonicalHost } from '../../wire/names/networks.ts';
 
 export interface HeaderRules {
   readonly subprotocol: string;
@@ -114,17 +115,18 @@ function quote(header: string | null | undefined): string | null {
 
 function allowsHost(rules: HeaderRules, host: string): boolean {
   return (
-    rules.allowedHosts.some((allowed) => allowed.toLowerCase() === host) || rules.isOwnHost?.(host) === true
+    rules.allowedHosts.some((allowed) => canonicalHost(allowed) === host) || rules.isOwnHost?.(host) === true
   );
 }
 
 /**
- * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in lower case and without port or
- * brackets. Returns null if the header is malformed.
+ * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in canonical form and without port
+ * or brackets. Returns null if the header is malformed.
  */
 function hostOf(header: string): string | null {
   const match = /^(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::\d{1,5})?$/iu.exec(header);
-  return (match?.[1] ?? match?.[2])?.toLowerCase() ?? null;
+  const host = match?.[1] ?? match?.[2];
+  return host === undefined ? null : canonicalHost(host);
 }
 
 function checkOrigin(

@@ -146,6 +146,13 @@ test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
   },
 );
 
+test('a name with a trailing dot is certified without it, as TLS clients compare it', async () => {
+  const output = path.join(dir, 'trailing-dot');
+  await certs(output, '--peers', 'n1=n1.test.:7401', '--names', 'kv.test.');
+  const { subjectAltName = '' } = await certificateIn(`${output}/n1`);
+  expect(subjectAltName.split(', ')).toEqual(expect.arrayContaining(['DNS:n1.test', 'DNS:kv.test']));
+});
+
 test('root is made if it is missing, and is replaced only on request', async () => {
   const output = path.join(dir, 'root');
   await certs(output, ...PEERS);

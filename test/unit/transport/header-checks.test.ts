@@ -5,7 +5,7 @@ import { checkRequestHeaders, checkUpgradeHeaders } from '../../../src/transport
 const RULES = {
   subprotocol: 'quorate.peer.v1',
   allowedOrigins: ['https://console.example.org'],
-  allowedHosts: ['Node-1.example.org'],
+  allowedHosts: ['Node-1.example.org', 'kv.test.'],
 };
 
 test.each([
@@ -14,6 +14,11 @@ test.each([
   ['[::1]:7400', null],
   ['LocalHost:7400', null],
   ['node-1.EXAMPLE.org:7400', null],
+  ['node-1.example.org.:7400', null],
+  ['kv.test', null],
+  ['kv.test.', null],
+  ['localhost.', null],
+  ['kv.test..', 403],
   // HTTP/1.0 health checks of load balancers have no Host header.
   [undefined, null],
   ['rebound.example.org:7400', 403],

@@ -92,9 +92,11 @@ export class NodeCertificates {
   /** Returns the milliseconds until the node's certificate or its CA expires. */
   readonly validMs = (): number => Math.max(0, this.#keys.expiresAt - Date.now());
 
-  /** Returns true if `host` is one of the host names in this node's certificate. */
+  /** Returns true if `host` is in this node's certificate, where it may have a trailing dot. */
   isOwnHost(host: string): boolean {
-    return this.#keys.own.checkHost(host, { subject: 'never' }) !== undefined;
+    return [host, `${host}.`].some(
+      (name) => this.#keys.own.checkHost(name, { subject: 'never' }) !== undefined,
+    );
   }
 
   /** Takes the revocations of the access rules, and closes the dialed connections that they concern. */

@@ -295,9 +295,9 @@ test('a world-writable CA file is rejected, and a world-readable private key cau
 });
 
 test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {
-  const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal']);
+  const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal', 'kv.test.']);
   const tls = await writeKeys(path.join(dir, 'named'), named.keys('n1'));
   const access = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
-  const hosts = ['quorate.internal', 'n1.nodes.internal', 'evil.example.org', 'n1'];
-  expect(hosts.map((host) => access.isOwnHost(host))).toEqual([true, true, false, false]);
+  const hosts = ['quorate.internal', 'kv.test', 'n1.nodes.internal', 'evil.example.org', 'n1'];
+  expect(hosts.map((host) => access.isOwnHost(host))).toEqual([true, true, true, false, false]);
 });
