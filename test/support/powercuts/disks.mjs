@@ -11,11 +11,11 @@
  * same moment. Copying the data directories or the disks instead would read through the caches, and include
  * data that was never synced.
  */
-import { constants } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, rm, truncate, writeFile } from 'node:fs/promises';
+import { constants, existsSync } from 'node:fs';
+import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { CommandFailed, linesOf, run } from '../engine/command.mjs';
+import { attempt, CommandFailed, linesOf, run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
 import { Leftovers } from '../harness/leftovers.mjs';
 import { PowerCutsUnsupported } from './missing.mjs';
@@ -25,6 +25,9 @@ const PARENT = '/var/tmp';
 /** All files are sparse: they use only the space of written data. */
 const ROOM_BYTES = 64 * 2 ** 30;
 const DISK_BYTES = 4 * 2 ** 30;
+/** A test mounts up to 13 loop devices, and several tests may run at once. */
+const SPARE_LOOP_DEVICES = 64;
+const LOOP_MAJOR = '7';
 
 const XFS = { make: ['mkfs.xfs', '-q', '-m', 'reflink=1'], mount: 'loop,noatime,nouuid' };
 /**
@@ -62,6 +65,7 @@ export class MachineRoom {
     leftovers.addDirectory(dir);
     const room = new MachineRoom(dir, fileSystem, leftovers);
     try {
+      await createLoopDeviceNodes();
       await makeFileSystem(path.join(dir, 'room.img'), ROOM_BYTES, XFS);
       await mountFile(path.join(dir, 'room.img'), path.join(dir, 'room'), XFS);
       return room;
@@ -141,6 +145,23 @@ export class Rack {
   /** Writes both caches of every disk, as operating systems occasionally do by themselves. */
   async writeOut() {
     for (const { dir } of this.disks) await run('sync', ['--file-system', dir]);
+  }
+}
+
+/**
+ * The kernel adds loop devices on demand, but the /dev of a container has only those that existed when the
+ * container started. On a host, /dev is a devtmpfs, which the kernel keeps up to date.
+ */
+async function createLoopDeviceNodes() {
+  const isDevtmpfs = (await readFile('/proc/mounts', 'utf8')).includes(' /dev devtmpfs ');
+  if (isDevtmpfs || !existsSync('/dev/loop-control')) return;
+  const existing = (await readdir('/sys/block')).filter((name) => name.startsWith('loop'));
+  const maxPartitions = Number(await readFile('/sys/module/loop/parameters/max_part', 'utf8').catch(() => 0));
+  for (let index = 0; index < existing.length + SPARE_LOOP_DEVICES; index += 1) {
+    const device = `/dev/loop${index}`;
+    const minor = index * (maxPartitions + 1);
+    // This fails harmlessly if another test has just created the node.
+    if (!existsSync(device)) await attempt('mknod', ['-m', '660', device, 'b', LOOP_MAJOR, `${minor}`]);
   }
 }
 
