@@ -29,6 +29,7 @@ jobs:
         with:
           node-version: 24
       - uses: azure/setup-helm@v5
+      # This also checks that the names on npm are ours. Every job that publishes waits for it.
       - id: tag
         run: node scripts/release/check-tag.mjs "$GITHUB_REPOSITORY" "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
       - run: npm run release

@@ -1,21 +1,22 @@
 /**
- * The first step of the release workflow: `node scripts/release/check-tag.mjs OWNER/quorate vX.Y.Z`
+ * The first step of the release workflow:
+ * `node scripts/release/check-tag.mjs OWNER/quorate vX.Y.Z [NPM_OPTION…]`
  *
- * Fails unless this commit was prepared for that repository and tag. Prints the outputs for the later jobs.
+ * Fails unless this commit was prepared for that repository and tag, and the names on npm are ours. Every
+ * published file tells people to install those names. Prints the outputs for the later jobs.
  */
 import { readFileSync } from 'node:fs';
 
 import { newestEntryOf, registryOf, releaseOf } from '../../test/support/versions/release-edits.mjs';
+import { exitWithError } from './exit-with-error.mjs';
+import { requireOwnNames } from './package-names.mjs';
 
-const [repository = '', tag = ''] = process.argv.slice(2);
+const [repository = '', tag = '', ...npmOptions] = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));
 const problem = findProblem();
-if (problem === null) {
-  process.stdout.write(`version=${version}\nregistry=${registryOf(owner)}\n`);
-} else {
-  process.stderr.write(`release: ${problem}. Delete the tag, and follow CONTRIBUTING.md#releases\n`);
-  process.exitCode = 1;
-}
+if (problem !== null) exitWithError(`${problem}. Delete the tag, and follow CONTRIBUTING.md#releases`);
+await requireOwnNames(owner, npmOptions).catch(exitWithError);
+process.stdout.write(`version=${version}\nregistry=${registryOf(owner)}\n`);
 
 function findProblem() {
   // npm verifies provenance against package.json, and compares the case too.

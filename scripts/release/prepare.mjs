@@ -7,6 +7,7 @@ import path from 'node:path';
 
 import { linesOf, run } from '../../test/support/engine/command.mjs';
 import { newestEntryOf, releasedFiles } from '../../test/support/versions/release-edits.mjs';
+import { exitWithError } from './exit-with-error.mjs';
 
 const USAGE =
   'usage: npm run release:prepare -- OWNER    the user or organization in github.com/OWNER/quorate';
@@ -17,8 +18,7 @@ try {
   if (owner === undefined || owner.startsWith('-') || rest.length > 0) throw new Error(USAGE);
   await prepare(owner);
 } catch (error) {
-  process.stderr.write(`release: ${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 1;
+  exitWithError(error);
 }
 
 /** @param {string} owner */

@@ -10,15 +10,17 @@ import { existsSync, readFileSync } from 'node:fs';
 
 import { attempt } from '../../test/support/engine/command.mjs';
 import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.mjs';
+import { exitWithError } from './exit-with-error.mjs';
+import { PACKAGE_NAMES, requireOwnNames } from './package-names.mjs';
 
 const options = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));
 if (owner === NO_OWNER || !existsSync(`release/quorate-kv-${version}.tgz`)) {
-  process.stderr.write('release: run npm run release:prepare and npm run release first\n');
-  process.exit(1);
+  exitWithError('run npm run release:prepare and npm run release first');
 }
+await requireOwnNames(owner, options).catch(exitWithError);
 
-for (const name of ['quorate-kv-client', 'quorate-kv']) {
+for (const name of PACKAGE_NAMES) {
   // Without "./", npm would take the path for a GitHub repository.
   const file = `./release/${name}-${version}.tgz`;
   const integrity = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`;

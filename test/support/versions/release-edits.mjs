@@ -25,6 +25,13 @@ export function releaseOf(manifest) {
   return { owner: new URL(homepage).pathname.split('/')[1] ?? NO_OWNER, version };
 }
 
+/** Throws unless the owner is a GitHub name. @param {string} owner */
+export function checkOwner(owner) {
+  if (!/^[A-Za-z\d](?:-?[A-Za-z\d]){0,38}$/u.test(owner) || owner === NO_OWNER) {
+    throw new Error(`"${owner}" is not a GitHub user or organization; for github.com/ada/quorate, pass ada`);
+  }
+}
+
 /** Returns the owner's namespace for the image and the chart. Registries reject uppercase. @param {string} owner */
 export function registryOf(owner) {
   return `ghcr.io/${owner.toLowerCase()}`;
@@ -57,9 +64,7 @@ export function newestEntryOf(changelog) {
  * @returns {Files}
  */
 export function releasedFiles(original, owner, date) {
-  if (!/^[A-Za-z\d](?:-?[A-Za-z\d]){0,38}$/u.test(owner) || owner === NO_OWNER) {
-    throw new Error(`"${owner}" is not a GitHub user or organization; for github.com/ada/quorate, pass ada`);
-  }
+  checkOwner(owner);
   const files = new Map(original);
   const read = (/** @type {string} */ file) => files.get(file) ?? '';
   /** @param {string} file @param {RegExp} passage @param {string} replacement */

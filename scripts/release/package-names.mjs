@@ -1,0 +1,56 @@
+/** Finds out whether the names of the packages belong to this repository on npm (CONTRIBUTING.md#one-time-setup). */
+import { CommandFailed, run } from '../../test/support/engine/command.mjs';
+
+/** In the order of publication. */
+export const PACKAGE_NAMES = ['quorate-kv-client', 'quorate-kv'];
+
+/** @param {string} owner */
+export function repositoryUrlOf(owner) {
+  return `git+https://github.com/${owner}/quorate.git`;
+}
+
+/**
+ * Returns the names that the registry does not have. Throws if a package names another repository or none, or
+ * if the registry cannot be asked.
+ * @param {string} owner @param {readonly string[]} npmOptions
+ */
+export async function findFreeNames(owner, npmOptions) {
+  const ownUrl = repositoryUrlOf(owner);
+  const free = [];
+  for (const name of PACKAGE_NAMES) {
+    const url = await publishedRepositoryOf(name, npmOptions);
+    if (url === null) {
+      free.push(name);
+    } else if (url.toLowerCase() !== ownUrl.toLowerCase()) {
+      throw new Error(
+        `the npm package ${name} belongs to someone else: its repository is ${url || 'missing'}, not ${ownUrl}. See CONTRIBUTING.md#choose-another-name`,
+      );
+    }
+  }
+  return free;
+}
+
+/**
+ * Throws unless every package exists and names this repository.
+ * @param {string} owner @param {readonly string[]} npmOptions
+ */
+export async function requireOwnNames(owner, npmOptions) {
+  const free = await findFreeNames(owner, npmOptions);
+  if (free.length === 0) return;
+  throw new Error(
+    `not reserved on npm: ${free.join(', ')}. Follow CONTRIBUTING.md#one-time-setup, and retry`,
+  );
+}
+
+/**
+ * Returns the repository of a package's latest version: empty if it names none, and null if there is no package.
+ * @param {string} name @param {readonly string[]} npmOptions
+ */
+async function publishedRepositoryOf(name, npmOptions) {
+  try {
+    return (await run('npm', ['view', name, 'repository.url', '--loglevel', 'error', ...npmOptions])).trim();
+  } catch (error) {
+    if (error instanceof CommandFailed && /\bE404\b/u.test(error.stderr)) return null;
+    throw error;
+  }
+}

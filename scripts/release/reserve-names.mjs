@@ -1,0 +1,51 @@
+/**
+ * Reserves the names of the packages on npm, with empty packages that name github.com/OWNER/quorate. It skips a
+ * name that is already ours, and publishes nothing if one belongs to someone else.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { checkOwner } from '../../test/support/versions/release-edits.mjs';
+import { exitWithError } from './exit-with-error.mjs';
+import { findFreeNames, PACKAGE_NAMES, repositoryUrlOf } from './package-names.mjs';
+
+/**
+ * pnpm and Yarn avoid a version on its first day, and fall back to an older one. They do not fall back to a
+ * prerelease, so nobody installs the placeholder by accident.
+ */
+const PLACEHOLDER_VERSION = '0.0.0-reserved';
+
+const [owner = '', ...npmOptions] = process.argv.slice(2);
+try {
+  if (owner === '' || owner.startsWith('-')) {
+    throw new Error('usage: node scripts/release/reserve-names.mjs OWNER [NPM_OPTION…]');
+  }
+  checkOwner(owner);
+  const free = await findFreeNames(owner, npmOptions);
+  for (const name of PACKAGE_NAMES) {
+    if (free.includes(name)) publishPlaceholder(name);
+    else process.stdout.write(`${name} is already ours\n`);
+  }
+} catch (error) {
+  exitWithError(error);
+}
+
+/** @param {string} name */
+function publishPlaceholder(name) {
+  const manifest = {
+    name,
+    version: PLACEHOLDER_VERSION,
+    description: 'Reserved for the first release of Quorate, a replicated key-value store.',
+    repository: { type: 'git', url: repositoryUrlOf(owner) },
+  };
+  const dir = mkdtempSync(path.join(tmpdir(), 'quorate-placeholder-'));
+  writeFileSync(path.join(dir, 'package.json'), JSON.stringify(manifest));
+  // npm needs the terminal for two-factor authentication.
+  const { status } = spawnSync('npm', ['publish', dir, '--tag', 'latest', ...npmOptions], {
+    stdio: 'inherit',
+  });
+  rmSync(dir, { recursive: true });
+  if (status !== 0) throw new Error(`failed to reserve ${name}; fix npm's error above, and retry`);
+}
