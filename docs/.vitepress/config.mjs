@@ -1,9 +1,12 @@
+import { readFileSync } from 'node:fs';
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
 
-import { PAGES, SITE } from './paths.mjs';
+import { PAGES, ROOT, SITE } from './paths.mjs';
 import { search } from './search.mjs';
 import { apiSidebar, docsSidebar } from './sidebar.mjs';
+
+const { homepage } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'));
 
 export default defineConfig({
   title: 'Quorate',
@@ -42,6 +45,7 @@ export default defineConfig({
       { text: 'API', link: '/api/quorate-kv/', activeMatch: '^/api/' },
       { text: 'Examples', link: '/examples/', activeMatch: '^/examples/' },
       { text: 'Contributing', link: '/CONTRIBUTING' },
+      { text: 'GitHub', link: homepage.replace('#readme', '') },
     ],
     sidebar: { '/api/': apiSidebar(), '/': docsSidebar() },
     outline: [2, 3],

@@ -132,6 +132,19 @@ test.each([
   expect(await page.pageErrors()).toEqual([]);
 });
 
+test.each([1280, 1360])(
+  'at %i pixels, the home page shows its first example whole and links the repository',
+  async (width) => {
+    await page.setViewportSize({ width, height: 900 });
+    await page.goto('.');
+    await checkLayout(page, `site-home-${width}`);
+    const overflow = '((pre) => pre.scrollWidth - pre.clientWidth)(document.querySelector("main pre"))';
+    expect(await page.evaluate(overflow)).toBe(0);
+    const link = await page.locator('.VPNavBar').getByRole('link', { name: 'GitHub' }).getAttribute('href');
+    expect(link).toMatch(/^https:\/\/github\.com\/[\w-]+\/quorate$/u);
+  },
+);
+
 test('the API reference starts with connect and Db', async () => {
   await page.setViewportSize({ width: 1440, height: 900 });
   await page.goto('api/quorate-kv/');
