@@ -39,6 +39,7 @@ import {
   KUBERNETES,
   OBJECT_STORAGE,
   provideFromConda,
+  provideNode,
 } from '../programs/conda-programs.mjs';
 import { GO } from '../programs/go-programs.mjs';
 import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
@@ -107,6 +108,11 @@ const TABLE = {
   runtimes: {
     offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache directory',
     download: provideRuntimes,
+    onlyFull: true,
+  },
+  'node-24': {
+    offers: 'Node.js 24 for the newest package managers, from conda-forge into a cache directory',
+    download: async () => await provideNode('24'),
     onlyFull: true,
   },
   'earlier-builds': {

@@ -104,6 +104,7 @@ export const TIERS = [
     needs: [
       'docker',
       'compose',
+      'node-24',
       'systemd',
       'object-storage',
       'haproxy',
