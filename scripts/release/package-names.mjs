@@ -23,7 +23,7 @@ export async function findFreeNames(owner, npmOptions) {
       free.push(name);
     } else if (url.toLowerCase() !== ownUrl.toLowerCase()) {
       throw new Error(
-        `the npm package ${name} belongs to someone else: its repository is ${url || 'missing'}, not ${ownUrl}. See CONTRIBUTING.md#choose-another-name`,
+        `the npm package ${name} appears to belong to someone else: its repository is ${url || 'missing'}, not ${ownUrl}. See CONTRIBUTING.md#choose-another-name`,
       );
     }
   }

@@ -12,8 +12,8 @@ import { exitWithError } from './exit-with-error.mjs';
 import { findFreeNames, PACKAGE_NAMES, repositoryUrlOf } from './package-names.mjs';
 
 /**
- * pnpm and Yarn avoid a version on its first day, and fall back to an older one. They do not fall back to a
- * prerelease, so nobody installs the placeholder by accident.
+ * On the first day of a release, pnpm and Yarn fall back to an older version. Yarn skips a prerelease. pnpm does
+ * not, so the setup removes the placeholder after the first release.
  */
 const PLACEHOLDER_VERSION = '0.0.0-reserved';
 

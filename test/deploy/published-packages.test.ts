@@ -64,7 +64,7 @@ test('a release needs both names to be ours, and each step can be repeated', { t
   await expect(shell('clone', CHECK)).rejects.toThrow('not reserved on npm');
   await shell('clone', `${RESERVE} eve; npm unpublish --force quorate-kv-client`);
   for (const step of [`${RESERVE} ada`, CHECK, PUBLISH]) {
-    await expect(shell('clone', step)).rejects.toThrow('quorate-kv belongs to someone else');
+    await expect(shell('clone', step)).rejects.toThrow('quorate-kv appears to belong to someone else');
   }
   await expect(shell('clone', 'npm view quorate-kv-client')).rejects.toThrow('E404');
   const unreachable = '--registry http://127.0.0.1:1 --fetch-retries 0';
