@@ -27,15 +27,17 @@ export async function status(
 ): Promise<PartialMessage<MessageOf<typeof schema.StatusResponse>>> {
   const cluster = call.node.cluster();
   const { memberId } = call.node.identity();
+  // These counters are 0 until a node is bootstrapped or has joined. In etcd, they start at 1.
+  const term = Math.max(1, cluster.term);
   return {
-    header: responseHeader(call, cluster),
+    header: responseHeader(call, { revision: Math.max(1, cluster.revision), term }),
     version: ETCD_VERSION.etcdserver,
     dbSize: cluster.storeBytes,
     dbSizeInUse: cluster.storeBytes,
     leader: cluster.leader,
-    raftIndex: cluster.commitIndex,
-    raftTerm: cluster.term,
-    raftAppliedIndex: cluster.appliedIndex,
+    raftIndex: Math.max(1, cluster.commitIndex),
+    raftTerm: term,
+    raftAppliedIndex: Math.max(1, cluster.appliedIndex),
     errors: cluster.notReady === null ? [] : [`etcdserver: ${cluster.notReady}`],
     isLearner: cluster.members.some(({ id, isLearner }) => id === memberId && isLearner),
     storageVersion: ETCD_VERSION.etcdcluster,
