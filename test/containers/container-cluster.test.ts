@@ -119,6 +119,21 @@ test('local images are not pulled from a registry mirror, but missing images are
   );
 });
 
+test.for([
+  ['198.51.100.77', "cannot reach a container's published port"],
+  ['::1', 'has no IPv4 address'],
+] as const)(
+  'the unusable host override %s fails before any node starts',
+  IN_DOCKER,
+  async ([host, problem]) => {
+    // testcontainers reads this variable once per process.
+    const args = ['--eval', "require('quorate-kv/testing').startContainerCluster()"];
+    const starting = run(process.execPath, args, { cwd: ROOT, env: { TESTCONTAINERS_HOST_OVERRIDE: host } });
+    await expect(starting).rejects.toThrow(problem);
+    expect(await leftovers()).toEqual([]);
+  },
+);
+
 test.each([
   { nodes: 1 },
   { image: 3 },

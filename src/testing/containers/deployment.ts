@@ -12,6 +12,7 @@ import { nodeCommand, PEER_PORT } from './node-command.ts';
 import { NodeContainer, type NodeContainerOptions } from './node-container.ts';
 import { PacketNetwork } from './packet-network.ts';
 import { type Pod, type PodOptions, startPod } from './pod.ts';
+import { requireReachable } from './published-ports.ts';
 
 export interface DeploymentPlan extends PodOptions {
   readonly ids: readonly string[];
@@ -54,7 +55,10 @@ export class Deployment {
       const pods = await startPods(engine.host).catch(async (error: unknown) => {
         if (!messageOf(error).includes('assign requested address')) throw error;
         await removeScope(engine.docker, engine.scope);
-        return await startPods('0.0.0.0');
+        const started = await startPods('0.0.0.0');
+        // A wrong address looks like NAT, so check it before any node listens.
+        await settleAll(started.map(([, pod]) => requireReachable(pod.controlAddress)));
+        return started;
       });
       const deployment = new Deployment(engine, image, new Map(pods), addPod);
       await deployment.network.open();

@@ -7,6 +7,8 @@ import { settleAll } from '../cluster/settle-all.ts';
 
 /** The label of every container, network and volume. Its value is the scope of the cluster. */
 export const SCOPE_LABEL = 'dev.quorate.test';
+export const HOST_OVERRIDE_ADVICE =
+  "set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host, such as 127.0.0.1";
 
 export type Docker = Testcontainers.ContainerRuntimeClient['container']['dockerode'];
 
@@ -48,9 +50,7 @@ export async function connectToDocker(): Promise<DockerConnection> {
 
 function adviceFor(reason: string): string {
   // In a container, testcontainers looks up the address of Docker's host in the default bridge network.
-  if (/no such network|getaddrinfo/u.test(reason)) {
-    return "set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host, such as 127.0.0.1";
-  }
+  if (/no such network|getaddrinfo/u.test(reason)) return HOST_OVERRIDE_ADVICE;
   if (reason.includes('HTTP code')) return "check the engine's log";
   if (reason.includes('EACCES')) return 'run as root, or add this user to the docker group';
   return 'install and start Docker Engine or Docker Desktop. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';

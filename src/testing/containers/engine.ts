@@ -12,7 +12,15 @@ import { fileURLToPath } from 'node:url';
 import type { GenericContainer } from 'testcontainers';
 
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
-import { connectToDocker, type Docker, type DockerConnection, removeScope, SCOPE_LABEL } from './docker.ts';
+import {
+  connectToDocker,
+  type Docker,
+  type DockerConnection,
+  HOST_OVERRIDE_ADVICE,
+  removeScope,
+  SCOPE_LABEL,
+  unavailableError,
+} from './docker.ts';
 
 export type EngineContainer = ReturnType<Docker['getContainer']>;
 export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];
@@ -42,8 +50,10 @@ export class Engine {
     this.library = library;
     this.client = client;
     this.docker = client.container.dockerode;
-    this.host =
-      client.info.containerRuntime.hostIps.find(({ family }) => family === 4)?.address ?? '127.0.0.1';
+    const { host, hostIps } = client.info.containerRuntime;
+    const ipv4 = hostIps.find(({ family }) => family === 4);
+    if (ipv4 === undefined) throw unavailableError(`${host} has no IPv4 address`, HOST_OVERRIDE_ADVICE);
+    this.host = ipv4.address;
     // Detached, so that a signal to this process group does not reach it.
     this.#reaper = spawn(process.execPath, [fileURLToPath(REAPER), this.scope, this.dir], {
       detached: true,

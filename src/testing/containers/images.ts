@@ -52,7 +52,9 @@ export async function ensureBaseImage(engine: Engine): Promise<string> {
         'give Docker access to Docker Hub (or set TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX to a mirror) and the Debian mirrors, or on Linux install nftables on this host';
       throw unavailableError(`failed to build the base image (${messageOf(cause)})`, advice, cause);
     }
-    process.stderr.write(`quorate: using this host's binaries as the base image (${messageOf(cause)})\n`);
+    process.stderr.write(
+      `quorate: using this host's binaries until you remove the image ${local}: ${messageOf(cause)}\n`,
+    );
   }
   const programs = [{ name: 'node', file: process.execPath }, ...tools];
   const files = await Promise.all(programs.map(({ name, file }) => programFiles(name, file)));
