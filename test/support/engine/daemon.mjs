@@ -136,7 +136,7 @@ function daemonArgs() {
 }
 
 /**
- * Rejects with dockerd's output if it ends.
+ * Rejects with dockerd's errors if it ends.
  * @param {import('node:child_process').ChildProcessByStdio<null, null,
  * import('node:stream').Readable>} child
  */
@@ -146,10 +146,14 @@ function untilReady(child) {
   return new Promise((resolve, reject) => {
     child.once('error', (error) => reject(new EngineMissing(`dockerd does not start: ${error.message}`)));
     child.once('close', (code) =>
-      reject(new EngineMissing(`dockerd does not start here (exit code ${code}):\n${lines.join('\n')}`)),
+      reject(
+        new EngineMissing(
+          `dockerd does not start here (exit code ${code}). In a container, add --privileged.\n${lines.join('\n')}`,
+        ),
+      ),
     );
     createInterface({ input: child.stderr }).on('line', (line) => {
-      lines.push(line);
+      if (!/ level=(?:info|warning) /u.test(line)) lines.push(line);
       if (lines.length > LINES_KEPT) lines.shift();
       if (line.includes(READY)) resolve(undefined);
     });
