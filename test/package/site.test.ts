@@ -138,8 +138,12 @@ test.each([1280, 1360])(
     await page.setViewportSize({ width, height: 900 });
     await page.goto('.');
     await checkLayout(page, `site-home-${width}`);
-    const overflow = '((pre) => pre.scrollWidth - pre.clientWidth)(document.querySelector("main pre"))';
-    expect(await page.evaluate(overflow)).toBe(0);
+    const example = page.locator('main pre').first();
+    const frame = (await example.boundingBox()) ?? expect.fail('the example is not visible');
+    const lines = await Promise.all((await example.locator('.line').all()).map((line) => line.boundingBox()));
+    const lineEnds = lines.flatMap((line) => (line === null ? [] : line.x + line.width));
+    expect(lineEnds).not.toEqual([]);
+    expect(Math.max(...lineEnds)).toBeLessThan(frame.x + frame.width);
     const link = await page.locator('.VPNavBar').getByRole('link', { name: 'GitHub' }).getAttribute('href');
     expect(link).toMatch(/^https:\/\/github\.com\/[\w-]+\/quorate$/u);
   },
