@@ -14,7 +14,7 @@ export async function writeArchive(cwd: string, version: string): Promise<void> 
   const top = `quorate-${version}`;
   const files = {
     'package.json': JSON.stringify({ ...JSON.parse(readText('package.json')), version }),
-    'bin/quorate': `#!/bin/sh\nexec "${process.execPath}" "${cwd}/../modules/quorate/dist/bin/quorate.js" "$@"\n`,
+    'bin/quorate': `#!/bin/sh\nexec "${process.execPath}" "${cwd}/../modules/quorate-kv/dist/bin/quorate.js" "$@"\n`,
     [SCRIPT]: readText(SCRIPT).replaceAll(/(?<=[ =])\/(?:etc|opt|usr)\//gu, '$$root$&'),
   };
   for (const [name, text] of Object.entries(files)) {
