@@ -78,7 +78,7 @@ export async function ensureNodeImage(engine: Engine, base: string): Promise<str
 /** Returns a name of the user's image that testcontainers does not redirect. A local image needs no pull. */
 export async function ensureCustomImage(engine: Engine, image: string): Promise<string> {
   const name = (await imageId(engine, image)) === null ? await pullImage(engine, image) : image;
-  if (engine.library.ImageName.fromString(name).string.startsWith(name)) return name;
+  if ([name, `${name}:latest`].includes(engine.library.ImageName.fromString(name).string)) return name;
   const tag = String(await imageId(engine, name)).slice(-HASH_CHARS);
   await engine.docker.getImage(name).tag({ repo: REPOSITORY, tag });
   return `${REPOSITORY}:${tag}`;
