@@ -37,7 +37,7 @@ try {
   await installDependencies();
   await checkBindings();
   run('npm', ['pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', work], ROOT);
-  run(TAR, ['-xzf', `${top}.tgz`, '--strip-components=1', '-C', top], work);
+  run(TAR, ['-xzf', `quorate-kv-${version}.tgz`, '--strip-components=1', '-C', top], work);
   await mkdir(path.join(dir, 'bin'));
   await symlink('../dist/bin/quorate.js', path.join(dir, 'bin/quorate'));
   assert.equal(run(path.join(dir, 'bin/quorate'), ['--version'], work).trim(), version);
