@@ -116,7 +116,7 @@ const requiredInBrowsers = await bundle({
 });
 
 for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name}`), 'server', 'testing']) {
-  await writeRequirable(path.join(ROOT, 'dist', dir));
+  await writeRequirable(path.join(ROOT, 'dist', dir), required.files);
 }
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -15,11 +14,12 @@ module.exports = createRequire(__filename)(process.versions.pnp === undefined ? 
 /**
  * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to
  * require an ES module with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same
- * module, unless one has been built.
+ * module, unless one has been bundled.
  *
  * @param {string} dir
+ * @param {readonly string[]} bundled the absolute paths of the CommonJS bundles
  */
-export async function writeRequirable(dir) {
+export async function writeRequirable(dir, bundled) {
   const file = path.join(dir, 'index.js');
   /** @type {Readonly<Record<string, unknown>>} */
   const values = await import(pathToFileURL(file).href);
@@ -31,7 +31,7 @@ export async function writeRequirable(dir) {
     if (isClass(value)) lines.push(`export type ${name} = esm.${name};`);
   }
   await writeFile(path.join(dir, 'index.d.cts'), `${lines.join('\n')}\n`);
-  if (existsSync(path.join(dir, 'index.cjs'))) return;
+  if (bundled.includes(path.join(dir, 'index.cjs'))) return;
   await writeFile(path.join(dir, 'index.cjs'), REQUIRE_ES_MODULE);
   await writeFile(path.join(dir, 'deferred.cjs'), deferredExportsOf(values));
 }
