@@ -32,7 +32,6 @@ import * as transferParts from '../../src/server/maintenance/snapshots/transfer-
 import * as serveBackup from '../../src/server/protocols/http/serve-backup.ts';
 import * as backupJobs from '../../src/server/runtime/events/backup-jobs.ts';
 import * as recentEvents from '../../src/server/runtime/events/recent-events.ts';
-import * as pacer from '../../src/server/scheduling/transfer-pacer.ts';
 import * as joinRequester from '../../src/transport/peers/join-requester.ts';
 import * as links from '../../src/transport/peers/link-tuning.ts';
 import * as peerLinks from '../../src/transport/peers/peer-links.ts';
@@ -99,8 +98,7 @@ test('a backup does not time out between two interim responses', () => {
   expect(download.MIN_IDLE_TIMEOUT_MS).toBeGreaterThanOrEqual(2 * adminClient.LIVENESS_POLL_MS);
 });
 
-test('a paced snapshot transfer does not time out, and leaves time for heartbeats', () => {
-  expect(fetcher.REQUEST_TIMEOUT_MS).toBeGreaterThan(pacer.MAX_PAUSE_MS);
+test('a snapshot transfer leaves time for heartbeats', () => {
   expect(heartbeatMs).toBeGreaterThanOrEqual(2 * transferParts.MAX_QUEUE_DELAY_MS);
 });
 

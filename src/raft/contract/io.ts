@@ -165,12 +165,6 @@ export interface LogWrite {
  */
 export interface LogFetch {
   readonly fetch: number;
-  /**
-   * Why the core needs the entries, so that the caller can prioritize. Reads for `apply` and `election` are
-   * urgent, because this node or an election waits for them. A read for a `peer` may be slow, because a peer
-   * that needs entries from disk is far behind anyway.
-   */
-  readonly purpose: 'apply' | 'election' | 'peer';
   readonly from: LogIndex;
   /** The last index to read, inclusive. */
   readonly to: LogIndex;

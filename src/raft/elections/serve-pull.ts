@@ -40,7 +40,7 @@ export function requestStorageReadForPull(core: RaftState): void {
     return;
   }
   const { maxAppendBytes: maxBytes } = core.options;
-  pendingPull.fetch = requestFetch(core, { purpose: 'election', from, to, maxBytes });
+  pendingPull.fetch = requestFetch(core, { from, to, maxBytes });
 }
 
 /**

@@ -54,7 +54,6 @@ function fetchEntriesToApply(core: RaftState): void {
   const from = core.applying + 1;
   if (from >= core.log.tailFirst || core.fetches.applyFetch !== null) return;
   core.fetches.applyFetch = requestFetch(core, {
-    purpose: 'apply',
     from,
     to: Math.min(lastApplicableIndex(core), core.log.tailFirst - 1),
     maxBytes: APPLY_FETCH_SIZE_FACTOR * core.options.maxAppendBytes,

@@ -148,7 +148,7 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
     // Read from disk only once the logs are known to match. In the probe state the peer will probably reject
     // the append, so the leader sends it without entries.
     if (peer.state === 'replicate' && peer.fetch === null) {
-      peer.fetch = requestFetch(core, { purpose: 'peer', from: nextIndex, to: log.tailFirst - 1, maxBytes });
+      peer.fetch = requestFetch(core, { from: nextIndex, to: log.tailFirst - 1, maxBytes });
     }
     return null;
   }

@@ -10,7 +10,7 @@ import { Deferred } from '../../base/deferred.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
+import type { DecisionLogger, LogFetch, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
@@ -36,9 +36,7 @@ import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
-import { TransferPacer } from '../scheduling/transfer-pacer.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
 import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
 import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-types.ts';
@@ -69,8 +67,6 @@ export class NodeRuntime implements ActiveRuntime {
   readonly #clusterId: string;
   readonly #log: LogStore;
   readonly #snapshotStore: SnapshotStore;
-  readonly #pacer: TransferPacer;
-  readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
   readonly #node: RuntimeDeps;
@@ -87,11 +83,6 @@ export class NodeRuntime implements ActiveRuntime {
   #isStalled = false;
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
-  /**
-   * The leader's count of ReadIndex rounds, from its last append. While it grows, the leader's reads wait for
-   * this follower's responses, so `#pacer` counts it as client activity.
-   */
-  #leaderReadSeq = 0;
 
   constructor({ settings, genesis, stores, node, owner, host, logger }: NodeRuntimeParts) {
     const now = host.clock.now();
@@ -136,17 +127,6 @@ export class NodeRuntime implements ActiveRuntime {
       options: buildLoopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
-    this.#pacer = new TransferPacer(host.clock, () => ({
-      requests: this.machine.appliedTally.writes + this.meters.reads.count + this.#leaderReadSeq,
-      writtenBytes: this.loop.appliedBytes,
-    }));
-    this.#fetches = new LogFetcher({
-      log,
-      clock: host.clock,
-      pacer: this.#pacer,
-      post: this.post,
-      failed: (error) => this.#diskFailed(error),
-    });
     this.#snapshots = this.#openSnapshots(settings, genesis, stores, host, logger);
     // An archiver pins the log to keep its unarchived entries from being compacted. A restart loses that pin,
     // so pin the whole log to give the archiver time to renew it.
@@ -183,10 +163,6 @@ export class NodeRuntime implements ActiveRuntime {
         return this.#owner.logRegressed(event.peer);
       }
       this.#snapshots.receive(event.peer, event.messages);
-      const [first] = event.messages;
-      if (first?.type === 'raft' && first.message.type === 'append') {
-        this.#leaderReadSeq = first.message.readSeq;
-      }
     }
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
     this.#driver.post(event);
@@ -314,7 +290,6 @@ export class NodeRuntime implements ActiveRuntime {
   halt(): void {
     this.#driver.halt();
     this.loop.onHalted();
-    this.#fetches.halt();
     this.#snapshots.halt();
     this.scrubber.halt();
   }
@@ -337,7 +312,6 @@ export class NodeRuntime implements ActiveRuntime {
         store,
         machine: this.machine,
         clock: host.clock,
-        pacer: this.#pacer,
         writeLimiter: new BackgroundRateLimiter(host.clock, () => this.loop.appliedBytes),
         stages: this.meters.stages,
         clusterId,
@@ -389,7 +363,7 @@ export class NodeRuntime implements ActiveRuntime {
       clients,
       scheduler,
       persist: (write) => this.#persist(write),
-      fetch: (fetch) => this.#fetches.begin(fetch),
+      fetch: (fetch) => this.#fetch(fetch),
       needsSnapshot: (leader) => this.#snapshots.requestSnapshot(leader),
       stopped: () => this.#node.stopped(),
       usableDiskBytes: () => (this.#node.freeBytes() ?? Infinity) - diskReserveBytes,
@@ -442,6 +416,16 @@ export class NodeRuntime implements ActiveRuntime {
     const before = this.meters.stages.enter('send');
     this.#node.flush();
     this.meters.stages.enter(before);
+  }
+
+  /** Reads entries that are no longer in memory. After `halt` it does nothing, so that the log may be closed. */
+  #fetch({ fetch, from, to, maxBytes }: LogFetch): void {
+    if (this.#driver.isHalted) return;
+    this.#log.read(from, to, maxBytes, (error, entries) => {
+      if (this.#driver.isHalted) return;
+      if (error !== null) return this.#diskFailed(error);
+      this.post({ type: 'fetched', fetch, entries });
+    });
   }
 
   /**

@@ -22,7 +22,6 @@ import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import { BatchingWriter } from './batching-writer.ts';
@@ -90,8 +89,6 @@ export interface BuilderDeps {
   readonly stages: StageTimer;
   /** Limits the write rate of snapshots that are not urgent. */
   readonly writeLimiter: BackgroundRateLimiter;
-  /** Paces the urgent ones. */
-  readonly pacer: TransferPacer;
   readonly clusterId: string;
   /**
    * The commit index stored in the log at startup. No snapshot is made until the node has applied the log
@@ -424,7 +421,7 @@ export class SnapshotBuilder {
   }
 
   #writeNextChunk(current: SnapshotInProgress): void {
-    const { clock, writeLimiter, pacer } = this.#options;
+    const { clock, writeLimiter } = this.#options;
     const next = this.#nextChunk(current);
     if (next === null) return;
     if (next.done === true) return this.#finish(current);
@@ -434,7 +431,7 @@ export class SnapshotBuilder {
     if (!isUrgent) writeLimiter.consume(next.value.length);
     const rest = (task: () => void): Cancel => {
       const minPauseMs = isUrgent && current.output !== null ? 0 : MIN_PAUSE_MS;
-      const pauseMs = Math.max(minPauseMs, (isUrgent ? pacer : writeLimiter).waitMs());
+      const pauseMs = Math.max(minPauseMs, isUrgent ? 0 : writeLimiter.waitMs());
       return pauseMs === 0 ? clock.endOfTurn(task) : clock.schedule(pauseMs, task);
     };
     if (current.output === null) {
@@ -448,13 +445,13 @@ export class SnapshotBuilder {
     if (current.bytes > current.maxBytes) return this.#abortForNoSpace(current);
     const { batches } = current.output;
     batches.add(next.value);
-    // A batch would occupy the disk during the pause, and delay the syncs of the log.
-    const until = isUrgent && !pacer.areClientsBusy ? 'room' : 'durable';
+    // A regular snapshot writes one chunk at a time, because a batch would delay the syncs of the log.
+    const until = isUrgent ? 'room' : 'durable';
     batches.wait(until, () => this.#continueAfter(current, rest));
   }
 
   /**
-   * Whether the snapshot gets all the time that clients leave free. There are three such cases: a peer or a
+   * Whether the snapshot is written without a rate limit. There are three such cases: a peer or a
    * client waits for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is
    * running low.
    */

@@ -30,11 +30,8 @@ import { PartAssembler } from './transfer-parts.ts';
  * causes such a call.
  */
 export const BEHIND_EXPIRY_MS = 1_000;
-/**
- * If nothing arrives for this long, the snapshot is requested again. This timeout is longer than the pauses
- * of a rate-limited sender.
- */
-export const REQUEST_TIMEOUT_MS = 5_000;
+/** If nothing arrives for this long, the snapshot is requested again. */
+const REQUEST_TIMEOUT_MS = 5_000;
 
 export interface FetcherOptions {
   readonly store: SnapshotStore;

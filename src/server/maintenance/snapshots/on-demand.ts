@@ -5,14 +5,11 @@
  */
 
 import { Deferred } from '../../../base/deferred.ts';
-import { sleep } from '../../../base/wait.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 
 /**
  * The most snapshots that clients may hold concurrently. Each may keep an otherwise unneeded snapshot on
@@ -39,18 +36,14 @@ interface SnapshotRequest {
   id: string | null;
 }
 
-interface OnDemandOptions {
-  readonly store: Pick<SnapshotStore, 'manifests' | 'read'>;
-  readonly clock: HostClock;
-  readonly pacer: TransferPacer;
-}
+type ReadableSnapshots = Pick<SnapshotStore, 'manifests' | 'read'>;
 
 export class OnDemandSnapshots {
-  readonly #options: OnDemandOptions;
+  readonly #store: ReadableSnapshots;
   readonly #requests = new Set<SnapshotRequest>();
 
-  constructor(options: OnDemandOptions) {
-    this.#options = options;
+  constructor(store: ReadableSnapshots) {
+    this.#store = store;
   }
 
   /** Whether a client waits for a snapshot that is not complete yet. */
@@ -88,16 +81,13 @@ export class OnDemandSnapshots {
     }
     const request: SnapshotRequest = { principal, through, made: new Deferred(), id: null };
     this.#requests.add(request);
-    const { store, clock, pacer } = this.#options;
-    const newest = store.manifests[0];
+    const newest = this.#store.manifests[0];
     if (newest !== undefined) this.made(newest);
     const manifest = await request.made.promise;
     return {
       manifest,
       read: async (chunk) => {
-        const waitMs = pacer.waitMs();
-        if (waitMs > 0) await sleep(clock, waitMs);
-        const bytes = await store.read(manifest.id, chunk);
+        const bytes = await this.#store.read(manifest.id, chunk);
         if (bytes !== null) return bytes;
         throw new QuorateError('CORRUPT', `snapshot ${manifest.id} is missing data`);
       },

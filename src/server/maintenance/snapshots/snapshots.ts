@@ -95,7 +95,7 @@ export class Snapshots {
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isUnconfirmed() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
-    this.#onDemand = new OnDemandSnapshots(options);
+    this.#onDemand = new OnDemandSnapshots(options.store);
     this.#retention = new SnapshotRetention({
       ...options,
       ...effects,

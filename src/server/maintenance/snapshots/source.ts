@@ -1,7 +1,6 @@
 /**
  * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each
- * part, so it controls the speed. The sender pauses while its clients need the node. Parts are sent in the
- * order of their requests.
+ * part, so it controls the speed. Parts are sent in the order of their requests.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
@@ -10,7 +9,6 @@ import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import { maxPinnedLogBytes } from './log-pins.ts';
 import { chunkIndexOf, countParts, MAX_PARTS, slicePart } from './transfer-parts.ts';
 
@@ -22,7 +20,6 @@ const IN_USE_MS = 60_000;
 export interface SourceOptions {
   readonly store: SnapshotStore;
   readonly clock: HostClock;
-  readonly pacer: TransferPacer;
   /** Whether the state in the snapshot is known to be right. */
   readonly isTrusted: (manifest: SnapshotManifest) => boolean;
   /** Returns the bytes of log that were applied since this runtime started. */
@@ -167,10 +164,10 @@ export class SnapshotSource {
     if (part === undefined || this.#halted) return;
     const chunkIndex = chunkIndexOf(part);
     if (transfer.chunk?.chunkIndex === chunkIndex) {
-      return this.#sendThrottled(transfer, part, transfer.chunk.bytes);
+      return this.#sendPart(transfer, part, transfer.chunk.bytes);
     }
     this.#readChunk(transfer, chunkIndex).then(
-      (bytes) => this.#sendThrottled(transfer, part, bytes),
+      (bytes) => this.#sendPart(transfer, part, bytes),
       (error: unknown) => this.#options.failed(error),
     );
   }
@@ -191,17 +188,12 @@ export class SnapshotSource {
     }
   }
 
-  #sendThrottled(transfer: OutgoingTransfer, part: number, chunk: Uint8Array | null): void {
-    const { store, clock, pacer, send } = this.#options;
+  #sendPart(transfer: OutgoingTransfer, part: number, chunk: Uint8Array | null): void {
+    if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
+    const { store, send } = this.#options;
     const bytes = chunk === null ? null : slicePart(chunk, part, store.chunkBytes);
-    const waitMs = pacer.peerWaitMs(bytes?.length ?? 0);
-    const sendPart = (): void => {
-      if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
-      send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });
-      transfer.hasAll = part === countParts(transfer.manifest, store.chunkBytes) - 1;
-      this.#sendNextPart(transfer);
-    };
-    if (waitMs < 1) sendPart();
-    else clock.schedule(waitMs, sendPart);
+    send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });
+    transfer.hasAll = part === countParts(transfer.manifest, store.chunkBytes) - 1;
+    this.#sendNextPart(transfer);
   }
 }

@@ -5,10 +5,8 @@
  *   chunks   ├─────── 256 KiB ───────┼───────────── …
  *   parts    ├ 64 ┼ 64 ┼ 64 ┼ 64 KiB ┼────┼────┼─── …
  */
-import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import { MAX_PAUSE_MS } from '../../scheduling/transfer-pacer.ts';
 
 /**
  * The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit.
@@ -20,7 +18,6 @@ export const MAX_PARTS = 16;
  * halved. The limit is half the default heartbeat interval, because heartbeats wait in the same queue.
  */
 export const MAX_QUEUE_DELAY_MS = 25;
-invariant(MAX_QUEUE_DELAY_MS > MAX_PAUSE_MS, 'pacing must not look like congestion');
 
 /**
  * Controls how many parts of a snapshot are in flight concurrently. Heartbeats share the connection and queue

@@ -19,18 +19,14 @@ function slowDown(
   return sizes;
 }
 
-test.each([
-  { requestsPerMs: 0, chunks: 8 },
-  { requestsPerMs: 10, chunks: 1 },
-])('with $requestsPerMs requests per millisecond, a backup syncs $chunks chunks at a time', async (given) => {
+test('a backup syncs eight chunks at a time', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   const sizes = slowDown(nodes, node);
-  node.requestsPerMs = given.requestsPerMs;
   node.write(20);
   const taking = node.snapshots.take(node.machine.appliedIndex, 'node');
   await nodes.until(() => node.made.length === 1);
-  expect(sizes.at(-2)).toBe(given.chunks);
+  expect(sizes.at(-2)).toBe(8);
   expect(await node.store.isIntact((await taking).manifest)).toBe(true);
 });
 

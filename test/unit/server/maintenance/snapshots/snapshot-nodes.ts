@@ -15,7 +15,6 @@ import {
 import type { HostClock } from '../../../../../src/server/runtime/host/node-host.ts';
 import { StageTimer } from '../../../../../src/server/runtime/metrics/stage-timer.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
-import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 import type { SnapshotFiles } from '../../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put, Store } from '../../../kv/store.ts';
@@ -101,8 +100,6 @@ export class SnapshotNode {
   /** The size of the log of applied entries. */
   logBytes = 0;
   replayMs = 0;
-  /** The load of clients. */
-  requestsPerMs = 0;
 
   constructor(
     id: string,
@@ -150,10 +147,6 @@ export class SnapshotNode {
           connectedFollowers: () => this.connectedFollowers,
           machine: this.machine,
           clock: hostClock,
-          pacer: new TransferPacer(hostClock, () => ({
-            requests: this.requestsPerMs * clock.now(),
-            writtenBytes: 0,
-          })),
           writeLimiter: this.writeLimiter,
           stages: new StageTimer(() => 0),
           clusterId: CLUSTER_ID,

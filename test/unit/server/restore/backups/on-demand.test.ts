@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { OnDemandSnapshots } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
-import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
-import { stoppedClock } from '../../../../support/stopped-clock.ts';
 import { idAt, metadataAt } from '../../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../../maintenance/snapshots/snapshot-nodes.ts';
 
@@ -16,9 +14,7 @@ function manifestAt(index: number): SnapshotManifest {
 /** A store with one snapshot or none. */
 function onDemand(manifests: readonly SnapshotManifest[] = []): OnDemandSnapshots {
   const store: Pick<SnapshotStore, 'manifests' | 'read'> = { manifests, read: () => Promise.resolve(null) };
-  const clock = stoppedClock();
-  const pacer = new TransferPacer(clock, () => ({ requests: 0, writtenBytes: 0 }));
-  return new OnDemandSnapshots({ store, clock, pacer });
+  return new OnDemandSnapshots(store);
 }
 
 test('a backup gets the newest snapshot if it is recent enough, and otherwise waits for one that is', async () => {
