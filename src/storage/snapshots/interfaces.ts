@@ -93,11 +93,11 @@ export interface IncomingSnapshot {
    */
   readStoredChunk(): Promise<Uint8Array | null>;
   /**
-   * Writes the chunk at position `next`. If the chunk does not match the manifest, `done` gets CORRUPT
-   * immediately and nothing is written. If the disk is full, `done` gets NO_SPACE and the write can be
-   * retried.
+   * Writes one or more chunks with one sync, from position `next` on. If any of them does not match the
+   * manifest, `done` gets CORRUPT immediately and nothing is written. If the disk is full, `done` gets
+   * NO_SPACE and the write can be retried.
    */
-  write(chunk: Uint8Array, done: (error: Error | null) => void): void;
+  write(chunks: Uint8Array, done: (error: Error | null) => void): void;
   /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
   finish(): Promise<void>;
 }

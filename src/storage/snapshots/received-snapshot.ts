@@ -38,15 +38,19 @@ export class ReceivedSnapshot implements IncomingSnapshot {
     return chunk;
   }
 
-  write(chunk: Uint8Array, done: (error: Error | null) => void): void {
-    const { id, chunks } = this.manifest;
-    assert(this.#next < chunks.length, 'cannot write a chunk: the snapshot is already complete');
-    if (!isValidChunk(this.manifest, this.#next, chunk, this.#options.chunkBytes)) {
-      done(new QuorateError('CORRUPT', `chunk ${this.#next} of snapshot ${id} does not match its manifest`));
-      return;
+  write(chunks: Uint8Array, done: (error: Error | null) => void): void {
+    const { manifest, chunkBytes, file } = this.#options;
+    assert(this.#next < manifest.chunks.length, 'cannot write a chunk: the snapshot is already complete');
+    const count = Math.max(1, Math.ceil(chunks.length / chunkBytes));
+    for (let index = 0; index < count; index += 1) {
+      const position = this.#next + index;
+      const chunk = chunks.subarray(index * chunkBytes, (index + 1) * chunkBytes);
+      if (isValidChunk(manifest, position, chunk, chunkBytes)) continue;
+      const message = `chunk ${position} of snapshot ${manifest.id} does not match its manifest`;
+      return done(new QuorateError('CORRUPT', message));
     }
-    this.#options.file.write(this.#next, chunk, (error) => {
-      if (error === null) this.#next += 1;
+    file.write(this.#next, chunks, (error) => {
+      if (error === null) this.#next += count;
       done(error);
     });
   }

@@ -164,6 +164,19 @@ describe('a snapshot from another node', () => {
     }
   });
 
+  it('stores several chunks in one write, and none of them if a later one is corrupt', async () => {
+    const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES, { chunks: 5 });
+    const store = await foundOn(emptyDisk());
+    const incoming = await store.receive(manifest);
+    const corrupt = Uint8Array.from(content);
+    flip(corrupt, 3 * CHUNK_BYTES * 8);
+    await expect(writeChunk(incoming, corrupt)).rejects.toMatchObject({ code: 'CORRUPT' });
+    expect(incoming.next).toBe(0);
+    await writeChunk(incoming, content);
+    await incoming.finish();
+    expect(await readSnapshot(store, manifest.id, 5)).toEqual(Buffer.from(content));
+  });
+
   it('can be fetched again while the manifest of an abandoned attempt is being written', async () => {
     const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES);
     const disk = emptyDisk();

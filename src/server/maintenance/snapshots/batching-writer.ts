@@ -5,7 +5,7 @@
 import type { SnapshotWriter } from '../../../storage/index.ts';
 
 /** The most chunks in one write: 2 MiB. */
-const MAX_BATCH_CHUNKS = 8;
+export const MAX_BATCH_CHUNKS = 8;
 
 export class BatchingWriter {
   readonly #writer: Pick<SnapshotWriter, 'write'>;

@@ -217,7 +217,7 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Continues the download: requests more data from the sender, and writes the next complete chunk to disk
+   * Continues the download: requests more data from the sender, and writes the next complete chunks to disk
    * unless a write is in progress. Finishes the snapshot once all chunks are written.
    */
   #continueDownload(phase: ReceivingPhase): void {
@@ -226,7 +226,7 @@ export class SnapshotFetcher {
       this.#requestParts(phase);
       if (phase.writing) return;
       if (phase.incoming.next === phase.manifest.chunks.length) this.#finishIfTermDurable(phase);
-      else this.#writeChunk(phase, phase.parts.takeChunk());
+      else this.#writeChunks(phase);
     } catch (error) {
       this.#onFailed(phase, error);
     }
@@ -239,11 +239,12 @@ export class SnapshotFetcher {
     }
   }
 
-  #writeChunk(phase: ReceivingPhase, chunk: Uint8Array | undefined): void {
-    if (chunk === undefined) return;
-    this.#requireSpace(chunk.length);
+  #writeChunks(phase: ReceivingPhase): void {
+    const chunks = phase.parts.takeChunks();
+    if (chunks === null) return;
+    this.#requireSpace(chunks.length);
     phase.writing = true;
-    phase.incoming.write(chunk, (error) => {
+    phase.incoming.write(chunks, (error) => {
       phase.writing = false;
       if (this.#phase !== phase) return;
       this.#lastProgressAt = this.#options.clock.now();

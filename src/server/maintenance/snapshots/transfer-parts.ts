@@ -7,15 +7,23 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
+import { MAX_BATCH_CHUNKS } from './batching-writer.ts';
 
 /**
  * The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit.
  */
 const MIN_PARTS = 2;
-export const MAX_PARTS = 16;
+/** 4 MiB, which keep a link of 1 Gbit/s busy at a round trip of 30 ms. */
+export const MAX_PARTS = 64;
 /**
- * If a snapshot part spends longer than this queued behind other data, the number of parts in flight is
- * halved. The limit is half the default heartbeat interval, because heartbeats wait in the same queue.
+ * How a timely and a late part change the window. In a round trip it so grows by a quarter, or is halved. A
+ * short pause of either node delays all parts in flight, and must not halve the window for each of them.
+ */
+const GROWTH_PER_PART = 1 / 4;
+const SHRINK_PER_PART = 1 / 2;
+/**
+ * If a snapshot part spends longer than this queued behind other data, it counts as late. The limit is
+ * half the default heartbeat interval, because heartbeats wait in the same queue.
  */
 export const MAX_QUEUE_DELAY_MS = 25;
 
@@ -39,17 +47,18 @@ class TransferWindow {
   /** Adjusts the window after a part has arrived, `tookMs` after it was requested. */
   onPartReceived(tookMs: Millis): void {
     this.#minLatencyMs = Math.min(this.#minLatencyMs, tookMs);
-    if (tookMs - this.#minLatencyMs > MAX_QUEUE_DELAY_MS) this.#parts = Math.max(MIN_PARTS, this.#parts / 2);
-    else this.#parts = Math.min(MAX_PARTS, this.#parts + 1 / this.#parts);
+    const isLate = tookMs - this.#minLatencyMs > MAX_QUEUE_DELAY_MS;
+    if (isLate) this.#parts = Math.max(MIN_PARTS, this.#parts - SHRINK_PER_PART);
+    else this.#parts = Math.min(MAX_PARTS, this.#parts + GROWTH_PER_PART);
   }
 }
 
 export const PARTS_PER_CHUNK = 4;
 /**
  * The most parts that may be requested but not yet on disk. This allows for the parts in transit, plus the
- * parts of one chunk that is being written.
+ * parts of one batch that is being written.
  */
-const MAX_AHEAD = MAX_PARTS + PARTS_PER_CHUNK;
+const MAX_AHEAD = MAX_PARTS + MAX_BATCH_CHUNKS * PARTS_PER_CHUNK;
 
 export function countParts({ bytes }: SnapshotManifest, chunkBytes: number): number {
   return Math.ceil((bytes * PARTS_PER_CHUNK) / chunkBytes);
@@ -75,9 +84,8 @@ export class PartAssembler {
   /** When each of the missing parts was requested. */
   readonly #requestedAt: Millis[] = [];
   #next: number;
-  #currentParts: Uint8Array[] = [];
-  /** Complete chunks that are not written yet. */
-  readonly #chunks: Uint8Array[] = [];
+  /** The parts that have arrived and are not taken yet. */
+  readonly #received: Uint8Array[] = [];
 
   constructor(manifest: SnapshotManifest, chunkBytes: number, firstChunk: number) {
     this.#count = countParts(manifest, chunkBytes);
@@ -102,16 +110,14 @@ export class PartAssembler {
     if (requestedAt === undefined) return false;
     this.#window.onPartReceived(now - requestedAt);
     this.#next += 1;
-    this.#currentParts.push(bytes);
-    if (this.#next % PARTS_PER_CHUNK === 0 || this.#next === this.#count) {
-      this.#chunks.push(Buffer.concat(this.#currentParts));
-      this.#currentParts = [];
-    }
+    this.#received.push(bytes);
     return true;
   }
 
-  /** Returns the next complete chunk, in order. */
-  takeChunk(): Uint8Array | undefined {
-    return this.#chunks.shift();
+  /** Removes and returns the next complete chunks, as many as fit in one write; null if there is none. */
+  takeChunks(): Uint8Array | null {
+    const incompleteParts = this.#next === this.#count ? 0 : this.#next % PARTS_PER_CHUNK;
+    const count = Math.min(this.#received.length - incompleteParts, MAX_BATCH_CHUNKS * PARTS_PER_CHUNK);
+    return count === 0 ? null : Buffer.concat(this.#received.splice(0, count));
   }
 }

@@ -23,14 +23,14 @@ test('a node whose disk hung for a long time continues with its own data', async
   let written = 0;
   fileEngine.overwrite = (...call) => {
     written += 1;
-    if (written % 40 === 0) nodes.clock.schedule(6_000, () => overwrite(...call));
+    if (written % 10 === 0) nodes.clock.schedule(6_000, () => overwrite(...call));
     else overwrite(...call);
   };
   await nodes.until(() => {
     follower.requestSnapshotFrom('n1');
     return follower.installed.length > 0;
   });
-  expect(written).toBeGreaterThan(80);
+  expect(written).toBeGreaterThan(20);
   expect(nodes.count('snapshotRequest', 'n2')).toBe(1);
 });
 
