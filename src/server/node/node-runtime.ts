@@ -36,6 +36,7 @@ import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
+import { CatchUpProgress } from './catch-up-progress.ts';
 import { readCommittedEntries } from './committed-log.ts';
 import { buildLoopOptions } from './loop-options.ts';
 import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
@@ -141,6 +142,7 @@ export class NodeRuntime implements ActiveRuntime {
       warn: (message) => logger.error({ code: 'CORRUPT' }, message),
       failed: (error) => this.#diskFailed(error),
     });
+    const progress = new CatchUpProgress(this.raft, logger);
     this.#driver = new EventDriver(this.loop, host.clock, {
       stages: this.meters.stages,
       timerFired: (lateMs, at) => {
@@ -151,6 +153,7 @@ export class NodeRuntime implements ActiveRuntime {
       flush: () => {
         this.#flush();
         this.#checkWriteStall();
+        if (!this.loop.isReplaying) progress.logIfBehind(host.clock.now());
       },
       fatal: (error) => this.#node.failed(toLoopError(error)),
     });

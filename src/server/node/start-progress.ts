@@ -3,7 +3,7 @@
 import type { Logger } from '../runtime/host/logger.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 
-const INTERVAL_MS = 2_000;
+export const PROGRESS_INTERVAL_MS = 2_000;
 
 /**
  * Logs what `describe` returns every two seconds, until it returns null or the returned function is called.
@@ -17,8 +17,8 @@ export function logStartProgress(
     const step = describe();
     if (step === null) return;
     log.info({}, `starting: ${step}`);
-    cancel = clock.schedule(INTERVAL_MS, report);
+    cancel = clock.schedule(PROGRESS_INTERVAL_MS, report);
   };
-  let cancel = clock.schedule(INTERVAL_MS, report);
+  let cancel = clock.schedule(PROGRESS_INTERVAL_MS, report);
   return () => cancel();
 }

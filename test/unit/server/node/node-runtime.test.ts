@@ -37,6 +37,21 @@ async function followerWithUncommittedEntry(disk: MemoryDisk = instantDisk()): P
   return node;
 }
 
+test('a follower logs its progress only while it is behind the leader', async () => {
+  const node = await SingleNode.open(VOTERS, instantDisk());
+  const entries = [NOOP, commandEntry(2, put('a', '')), commandEntry(3, put('b', ''))];
+  const progressWith = async (received: readonly Entry[]): Promise<readonly string[]> => {
+    const earlierCount = node.logMessages.length;
+    for (let beat = 0; beat < 45; beat += 1) {
+      receiveLog(node, received, 3);
+      await node.run(100);
+    }
+    return node.logMessages.slice(earlierCount).filter((line) => line.startsWith('catching up'));
+  };
+  expect(await progressWith(entries.slice(0, 2))).toEqual(['catching up: entry 2 of 3']);
+  expect(await progressWith(entries)).toEqual([]);
+});
+
 describe('an uncommitted membership change', () => {
   test('is not stored in a snapshot', async () => {
     const node = await followerWithUncommittedEntry();
