@@ -23,6 +23,12 @@ export interface CommittedRequest extends SenderIdentity {
 export interface PageLimits {
   readonly maxPageRecords: number;
   readonly maxPageBytes: number;
+  /**
+   * A scan ends its page once it has waited this long for values on disk. The result then depends on the
+   * node, so transactions must not set it.
+   * @default Infinity
+   */
+  readonly maxPageDiskWaitUs?: number;
 }
 
 export interface QueryContext {

@@ -20,6 +20,7 @@ export const COST_US = {
   /** A row of a table is examined. */
   row: 1,
   write: 3,
+  /** A value on disk is read from the page cache. */
   coldRead: 15,
   /** A list of access changes is applied, and its JSON is decoded or hashed. */
   accessChange: 10,
@@ -39,6 +40,8 @@ const FULL_STEP_US = 16;
  * less, which matters because reads and new writes wait while an entry is partly applied.
  */
 export const YIELD_THRESHOLD_US = 8_192;
+/** The most that one read is charged for waiting, so that no principal pays for a pause of the process. */
+const MAX_DISK_WAIT_US = 20_000;
 /** What reading a record counts, in addition to its key and value. */
 const READ_RECORD_BYTES = 64;
 
@@ -52,6 +55,7 @@ export class WorkCounters {
 
 export class WorkMeter {
   #workUs = 0;
+  #diskWaitUs = 0;
   #stepBeganAtUs = 0;
   /**
    * Work outside a step, such as reading for a snapshot or a watch, is counted in a tally that has no reader.
@@ -61,6 +65,11 @@ export class WorkMeter {
   /** All work since the state machine was created. */
   get workUs(): number {
     return this.#workUs;
+  }
+
+  /** The part of `workUs` that was spent waiting for values on disk. */
+  get diskWaitUs(): number {
+    return this.#diskWaitUs;
   }
 
   /** The tally that was passed to the running `step`. */
@@ -104,6 +113,14 @@ export class WorkMeter {
     this.#tally.readBytes += READ_RECORD_BYTES + bytes;
     this.#tally.readKeys += 1;
     this.#workUs += COST_US.row;
+  }
+
+  /** Counts the read of a value on disk. Any time beyond a read from the page cache counts as waiting. */
+  countColdRead(bytes: number, measuredUs: number): void {
+    const cachedUs = COST_US.coldRead + COST_US.valueByte * bytes;
+    const waitUs = Math.min(MAX_DISK_WAIT_US, Math.max(0, measuredUs - cachedUs));
+    this.#diskWaitUs += waitUs;
+    this.#workUs += cachedUs + waitUs;
   }
 
   countWrite(): void {

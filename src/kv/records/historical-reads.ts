@@ -152,9 +152,14 @@ function* scanAtRevision(
   let count = 0;
   let bytes = 0;
   let examined = 0;
+  let diskWaitUs = 0;
   for (const text of texts) {
     if (examined === maxKeysExamined(limits)) break;
+    if (diskWaitUs >= (limits.maxPageDiskWaitUs ?? Infinity)) break;
+    // Other reads run between the steps, and their waits must not count.
+    const waitBeforeUs = view.meter.diskWaitUs;
     const record = find(text);
+    diskWaitUs += view.meter.diskWaitUs - waitBeforeUs;
     if (record !== null && !countOnly) {
       bytes += text.length + record.value.length;
       if (count === maxRecords || (count > 0 && bytes > limits.maxPageBytes)) break;

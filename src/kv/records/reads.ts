@@ -55,9 +55,11 @@ function getCurrentRecord({ records, wanted, nowMs }: ReadView, key: Bytes): KvR
 }
 
 /** Returns one page of a scan: as many records as the limits allow, but at least one if the range has any. */
-function scanPage({ records, wanted, nowMs }: ReadView, query: ScanQuery, limits: PageLimits): ScanResult {
+function scanPage(view: ReadView, query: ScanQuery, limits: PageLimits): ScanResult {
+  const { records, meter, wanted, nowMs } = view;
   invariant(limits.maxPageRecords >= 1, 'maxPageRecords must be at least 1');
-  const { maxPageRecords, maxPageBytes } = limits;
+  const { maxPageRecords, maxPageBytes, maxPageDiskWaitUs = Infinity } = limits;
+  const maxDiskWaitUs = meter.diskWaitUs + maxPageDiskWaitUs;
   const maxRecords = query.limit === 0 ? maxPageRecords : Math.min(query.limit, maxPageRecords);
   // Fetch one key more than the page holds, to find out whether the range continues.
   const texts = records.keys(toLatin1Range(query.range), query.reverse, maxRecords + 1);
@@ -69,6 +71,7 @@ function scanPage({ records, wanted, nowMs }: ReadView, query: ScanQuery, limits
     if (found.length === maxRecords || (found.length > 0 && bytes > maxPageBytes)) break;
     const key = latin1ToBytes(text);
     found.push(withRemainingMs(records.read(row, key, query.keysOnly ? 'nothing' : wanted), nowMs));
+    if (meter.diskWaitUs >= maxDiskWaitUs) break;
   }
   return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };
 }

@@ -28,7 +28,7 @@ export interface ColdBlockStore {
   close(): void;
 }
 
-/** Memory settings of a state machine. They may differ between nodes, because no response depends on them. */
+/** Memory settings of a state machine. They may differ between nodes, because no write depends on them. */
 export interface MemoryOptions {
   /**
    * 32-bit seed of the hash table of keys. Clients must not be able to guess it, or they could choose keys
@@ -42,6 +42,12 @@ export interface MemoryOptions {
    * memory.
    */
   readonly spill: { readonly budgetBytes: number; readonly cold: ColdBlockStore } | null;
+  /**
+   * Returns the time in milliseconds, with fractions, to measure reads of `spill.cold`. They cannot be
+   * estimated: a read takes microseconds from the page cache, and milliseconds from a network volume. Omit it
+   * for a state machine that serves no clients.
+   */
+  readonly preciseNow?: (() => number) | undefined;
 }
 
 /**

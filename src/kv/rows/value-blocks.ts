@@ -119,6 +119,7 @@ export class ValueBlocks {
   readonly #shared: (SharedValue | null)[] = [];
   readonly #releasedShared: number[] = [];
   readonly #meter: WorkMeter;
+  readonly #preciseNow: () => number;
   #open: ValueBlock = newBlock(0);
   #openNumber: BlockNumber = NO_BLOCK;
   #openContent: Bytes = NOTHING;
@@ -142,7 +143,8 @@ export class ValueBlocks {
    */
   #spillAboveBytes: number;
 
-  constructor(meter: WorkMeter, { blockBytes, spill }: MemoryOptions) {
+  constructor(meter: WorkMeter, { blockBytes, spill, preciseNow = () => 0 }: MemoryOptions) {
+    this.#preciseNow = preciseNow;
     this.#meter = meter;
     this.#blockBytes = blockBytes;
     this.#cold = spill?.cold ?? null;
@@ -298,8 +300,10 @@ export class ValueBlocks {
     }
     invariant(this.#cold !== null, 'cannot read value block from disk: no block store configured');
     this.#coldReads += 1;
-    this.#meter.charge(COST_US.coldRead + COST_US.valueByte * length);
-    return this.#cold.read(cold, offset, length);
+    const begunAt = this.#preciseNow();
+    const value = this.#cold.read(cold, offset, length);
+    this.#meter.countColdRead(length, 1_000 * (this.#preciseNow() - begunAt));
+    return value;
   }
 
   /** Returns `length` zero bytes, as a placeholder for a value of which only the length is needed. */

@@ -78,7 +78,8 @@ export const systemHost: NodeHost = {
     const keySeed = randomBytes(4).readUInt32LE();
     if (budgetBytes === 0) return { ...ALL_IN_MEMORY, keySeed };
     const cold = new ScratchFile(path.resolve(dataDir, SCRATCH_FILE));
-    return { keySeed, blockBytes: VALUE_BLOCK_BYTES, spill: { budgetBytes, cold } };
+    const { preciseNow } = systemHost;
+    return { keySeed, blockBytes: VALUE_BLOCK_BYTES, spill: { budgetBytes, cold }, preciseNow };
   },
   bind: bindPorts,
   dialPeer: dialWebSocket,

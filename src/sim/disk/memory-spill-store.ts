@@ -8,6 +8,11 @@ export class MemoryBlocks implements ColdBlockStore {
   readonly canShrink = false;
   readonly #blocks = new Map<ColdBlockHandle, Uint8Array>();
   #written = 0;
+  #readCount = 0;
+
+  get readCount(): number {
+    return this.#readCount;
+  }
 
   /** The number of blocks that were written and not yet freed. */
   get size(): number {
@@ -25,6 +30,7 @@ export class MemoryBlocks implements ColdBlockStore {
     if (content === undefined || offset + length > content.length) {
       throw new Error(`read outside the written data: ${length} bytes at ${offset} of block ${block}`);
     }
+    this.#readCount += 1;
     return content.slice(offset, offset + length);
   }
 

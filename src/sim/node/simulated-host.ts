@@ -91,11 +91,11 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
     levels: env.levels,
     ...(env.scrubPace === undefined ? {} : { scrubPace: env.scrubPace }),
     freeBytes: (_dataDir, done) => done(env.freeBytes()),
-    stateMemory: ({ memoryBudgetBytes: budgetBytes }) => ({
-      keySeed: 0,
-      blockBytes: VALUE_BLOCK_BYTES,
-      spill: { budgetBytes, cold: new MemoryBlocks() },
-    }),
+    stateMemory: ({ memoryBudgetBytes: budgetBytes }) => {
+      const cold = new MemoryBlocks();
+      const preciseNow = (): number => SLOW_READ_MS * Math.floor(cold.readCount / READS_PER_SLOW_READ);
+      return { keySeed: 0, blockBytes: VALUE_BLOCK_BYTES, spill: { budgetBytes, cold }, preciseNow };
+    },
     bind: (settings, handlers, authentication) => {
       env.onListening(handlers, authentication);
       return Promise.resolve(bindPorts(self, network, settings, { handlers, authentication }));
@@ -327,3 +327,6 @@ export function createLoopObserver(
 const DIGEST_EVERY = 16;
 const SNAPSHOT_CHUNK_BYTES = 2_048;
 const VALUE_BLOCK_BYTES = 128;
+/** Some reads of spilled values are reported as slow, so that scans end their pages early. */
+const READS_PER_SLOW_READ = 101;
+const SLOW_READ_MS = 10;

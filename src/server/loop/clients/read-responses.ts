@@ -14,6 +14,11 @@ import type { ClientConnections } from './connections.ts';
  * response.
  */
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
+/**
+ * No entry is applied while a page is read. A full page of values on disk took 400 ms on a network volume,
+ * and this limit allows about five of them.
+ */
+const MAX_PAGE_DISK_WAIT_US = 8_000;
 
 export function createReadResponses(
   clients: () => ClientConnections,
@@ -21,6 +26,7 @@ export function createReadResponses(
   raft: Pick<Raft, 'clusterTimeMs'>,
   { limits, tap }: Pick<NodeLoopOptions, 'limits' | 'tap'>,
 ): ReadResponses {
+  const pageLimits = { ...limits, maxPageDiskWaitUs: MAX_PAGE_DISK_WAIT_US };
   return {
     execute: (request, level, ageMs) => {
       const fail = (error: unknown): AnyQueryResult => {
@@ -37,7 +43,7 @@ export function createReadResponses(
       invariant(!machine.isUnfinished, 'a read must not run during a partly applied entry');
       let work: Resumable<AnyQueryResult>;
       try {
-        work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs, request);
+        work = machine.queryInSteps(request.query, pageLimits, raft.clusterTimeMs, request);
       } catch (error) {
         return fail(error);
       }

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+
+import { createStateMachine } from '../../../src/kv/index.ts';
+import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
+import { ALL, bytes, PAGE, put, SCAN, Store } from './store.ts';
+
+const KEY_COUNT = 10;
+const LIMITS = { ...PAGE, maxPageDiskWaitUs: 8_000 };
+const SCAN_ALL = { ...SCAN, range: ALL };
+
+/** Returns a store whose values are all on a disk that needs `readMs` for each. */
+function storeOnDisk(readMs: number): Store {
+  const cold = new MemoryBlocks();
+  const preciseNow = (): number => readMs * cold.readCount;
+  const memory = { keySeed: 0, blockBytes: 64, spill: { budgetBytes: 0, cold }, preciseNow };
+  const store = new Store(createStateMachine(undefined, memory));
+  for (let key = 0; key < KEY_COUNT; key += 1) store.run(put(`k${key}`, 'v'.repeat(100)));
+  return store;
+}
+
+test.each([
+  { readMs: 0.01, count: KEY_COUNT, resume: null },
+  { readMs: 3, count: 3, resume: bytes('k2') },
+  { readMs: 1_000, count: 1, resume: bytes('k0') },
+])('with disk reads of $readMs ms, a page of a scan has $count records', ({ readMs, count, resume }) => {
+  const store = storeOnDisk(readMs);
+  const result = { count, more: resume !== null };
+  expect(store.scan(ALL, {}, LIMITS)).toMatchObject(result);
+  expect(store.historical(store.machine.revision, SCAN_ALL, LIMITS)).toMatchObject({ result, resume });
+});
+
+test('a scan in a transaction returns the same page on a slow and on a fast disk', () => {
+  const txn = { type: 'txn', when: [], do: [SCAN_ALL], otherwise: [] } as const;
+  expect(storeOnDisk(3).response(txn)).toEqual(storeOnDisk(0).response(txn));
+  expect(storeOnDisk(3).machine.query(txn, LIMITS)).toEqual(storeOnDisk(0).machine.query(txn, LIMITS));
+});
+
+test.each([
+  { readMs: 3, chargedMs: 3 },
+  { readMs: 60_000, chargedMs: 20 },
+])('a disk read of $readMs ms counts as $chargedMs ms of work', ({ readMs, chargedMs }) => {
+  const store = storeOnDisk(readMs);
+  const { workUs } = store.machine;
+  store.get('k0');
+  expect((store.machine.workUs - workUs) / 1_000).toBeCloseTo(chargedMs, 1);
+});
