@@ -80,3 +80,20 @@ jobs:
       - run: npm run build
       - run: node scripts/campaigns/attacks.mjs --ignore-misses
       - run: node scripts/campaigns/attacks.mjs --ignore-misses --anonymous
+
+  # Shows only that the benchmarks still run. A shared runner is too noisy to measure on.
+  benchmarks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-bookworm
+      options: --init --security-opt seccomp=unconfined
+    steps:
+      - uses: actions/checkout@v7
+      - run: git config --system --add safe.directory '*'
+      - run: npm ci --ignore-scripts
+      - run: npm run bench -- --workloads all --scale 0.01 --warm-up 2 --seconds 0.5 --repeats 1
+      - run: node scripts/bench/profile.mjs W2 --seconds 1
+      - run: node --expose-gc scripts/bench/kv.mjs --keys 20000
+      - run: node scripts/bench/store-size.mjs --keys 20000
+      - run: node scripts/bench/fleet-restarts.mjs --clients 50

@@ -54,22 +54,9 @@ import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 
 import { percentile } from '../../test/support/trials/figures.mjs';
+import { open } from './drivers/quorate.mjs';
 import { keyChooser, keyOf } from './keys.mjs';
 import { stamped, WatchLoad } from './watch-load.mjs';
-
-/**
- * Loaded on demand, so that a driver's cost does not affect the others.
- * @type {Readonly<Record<string, () => Promise<{
- * open: OpenDriver }>>>}
- */
-const DRIVERS = {
-  baseline: () => import('./drivers/quorate.mjs'),
-  copies: () => import('./drivers/echo.mjs'),
-  echo: () => import('./drivers/echo.mjs'),
-  etcd3: () => import('./drivers/etcd3.mjs'),
-  level: () => import('./drivers/level.mjs'),
-  quorate: () => import('./drivers/quorate.mjs'),
-};
 
 /** The requests of one order. */
 class Load {
@@ -274,16 +261,14 @@ process.exit(0);
 
 /** @param {Order} order */
 async function carryOut(order) {
-  const openDriver = DRIVERS[order.contender];
-  if (openDriver === undefined) throw new Error(`no driver for ${order.contender}`);
-  const { open } = await openDriver();
   const drivers = await Promise.all(
     Array.from({ length: order.clients }, () => open(order.targets, order.checkout, order.tls)),
   );
   const result = await new Load(order, drivers).run();
+  // The cluster may be paused as soon as the result is printed.
+  await Promise.all(drivers.map((driver) => driver.close()));
   // A list of calls exceeds the pipe's buffer, and `process.exit` would truncate it.
   await new Promise((resolve) => process.stdout.write(`${JSON.stringify(result)}\n`, resolve));
-  await Promise.all(drivers.map((driver) => driver.close()));
 }
 
 /** @param {number} now */

@@ -13,7 +13,8 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 import { figure, table } from '../../test/support/trials/figures.mjs';
-import { contenderNamed } from './contenders/list.mjs';
+import { THIS_CHECKOUT } from './checkout.mjs';
+import { quorateIn } from './contenders/list.mjs';
 import { startQuorate } from './contenders/quorate.mjs';
 import { generate, LOAD } from './generator.mjs';
 import { Inspector } from './inspector.mjs';
@@ -39,7 +40,7 @@ const { values: flags, positionals } = parseArgs({
 const workload = WORKLOADS.find((each) => each.name === (positionals[0] ?? 'W3'));
 if (workload?.order === undefined) throw new Error(`unknown steady workload: ${positionals[0]}`);
 
-const quorate = contenderNamed('quorate');
+const quorate = quorateIn(THIS_CHECKOUT, 'this tree');
 
 const clientDirectory = await mkdtemp(path.join(tmpdir(), 'quorate-profile-'));
 /** Uses the separate modules instead of the bundle, so that the profile contains their names. */

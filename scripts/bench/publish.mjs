@@ -66,17 +66,19 @@ Three nodes and the load generator share one machine and communicate over loopba
 benchmark alternates between the two systems, and divides Quorate's result by etcd's for each pair of runs. It reports the median of these ratios,
 which can differ from the ratio of the two medians.
 
+For throughput, warm clusters take turns with one second of load each, so that a change in the host's speed affects all of them. A cluster is paused
+outside its turn, so its background work cannot slow down another.
+
 Both systems use their default settings. Quorate's election timeout is 300 ms and etcd's is 1,000 ms, so failover is also measured with etcd set to
 Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless the row gives a size. The workloads start from different states:
 
 - **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
   therefore show how running nodes respond to a new load.
-- **Idle usage** is measured on that cluster for 10 s, once it has settled after the gets. The benchmark waits for 30 to 90 s, until three consecutive
+- **Idle usage** is measured for 10 s on another cluster with 100,000 keys, once it has settled. The benchmark waits for 30 to 90 s, until three consecutive
   5 s samples differ by at most 30% in CPU time and 5% in memory.
 - **Rows with mTLS and RBAC** repeat the gets and puts on a second cluster, which requires certificates from clients and peers. The client's certificate
   names a user whose role covers one prefix. Each run checks that a key outside it and a client without a certificate are rejected. etcd serves HTTP on a
-  separate port, as it recommends for production. These rows run minutes after the plain ones, and can be faster by chance, so
-  [the cost of mTLS and RBAC](limits.md#the-cost-of-mtls-and-rbac) is measured separately.
+  separate port, as it recommends for production. The secured clusters take turns with the plain ones.
 - **Large puts, jobs and the lock** each start on a new cluster.
 - **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key. etcd's client also sends
   keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node.

@@ -2,6 +2,7 @@
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
 import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.mjs';
 import { EARLY_MS } from './generator.mjs';
+import { ROUNDS_PER_REPEAT } from './take-turns.mjs';
 import { MAINTENANCE, WORKLOADS } from './workloads.mjs';
 
 /**
@@ -22,6 +23,7 @@ export function report(run) {
     ...ofEarlierRuns(run),
     ...warnings(run),
     overview(run),
+    ...securityCost(run),
     ...measuredWorkloads(run).map(
       (each) =>
         `### ${each.name}: ${each.about}\n\n${each === MAINTENANCE ? maintenanceDetails(run) : details(run, each)}`,
@@ -82,10 +84,34 @@ function valuesOf(run, workload, contender, name) {
  * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
 export function ratiosOf(run, workload, contender, name) {
-  const peer = new Map(samplesOf(run, workload, PEER).map(({ repeat, value }) => [repeat, value[name]]));
-  return samplesOf(run, workload, contender)
-    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (peer.get(repeat) ?? Number.NaN))
+  return divide(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
+}
+
+/**
+ * @param {ReturnType<typeof samplesOf>} samples @param {ReturnType<typeof samplesOf>} divisors
+ * @param {FigureName} name
+ */
+function divide(samples, divisors, name) {
+  const byRepeat = new Map(divisors.map(({ repeat, value }) => [repeat, value[name]]));
+  return samples
+    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (byRepeat.get(repeat) ?? Number.NaN))
     .filter((ratio) => Number.isFinite(ratio));
+}
+
+/** Compares each secured workload with the plain one of the same round. @param {Run} run */
+function securityCost(run) {
+  const measured = measuredWorkloads(run);
+  const rows = measured.flatMap((secured) => {
+    const { plain } = secured;
+    if (plain === undefined || !measured.includes(plain)) return [];
+    return contendersOf(run).map((contender) => {
+      const ratios = (/** @type {FigureName} */ name) =>
+        spread(divide(samplesOf(run, secured, contender), samplesOf(run, plain, contender), name));
+      return [plain.about, contender, ratios('opsPerSecond'), ratios('serverCpuUs')];
+    });
+  });
+  const head = ['workload', 'system', 'secured / plain: ops/s', 'secured / plain: server CPU/op'];
+  return rows.length === 0 ? [] : [`### The cost of mTLS and RBAC\n\n${table([head, ...rows])}`];
 }
 
 /** @param {Run} run @param {Workload} workload @param {string} contender */
@@ -104,26 +130,12 @@ function spread(values) {
 }
 
 /** @param {Run} run */
-function aboutRun({
-  date,
-  machine,
-  node,
-  commit,
-  contenders,
-  repeats,
-  seconds,
-  warmUpSeconds,
-  scale,
-  samples,
-}) {
-  const more = samples.some(({ repeat }) => repeat > repeats)
-    ? ', and one more of the rows that ran first'
-    : '';
+function aboutRun({ date, machine, node, commit, contenders, repeats, warmUpSeconds, scale }) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Steady-state throughput was measured for ${seconds} s after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Steady-state throughput was measured in ${ROUNDS_PER_REPEAT * repeats} rounds after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */

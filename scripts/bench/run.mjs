@@ -10,10 +10,11 @@ import { GO } from '../../test/support/programs/go-programs.mjs';
 import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.mjs';
 import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.mjs';
 import { etcdGenerator } from './contenders/etcd.mjs';
-import { CONTENDERS, contenderNamed, contendersOfEtcd, quorateIn } from './contenders/list.mjs';
+import { etcdContender, quorateIn } from './contenders/list.mjs';
 import { measure } from './measure.mjs';
 import { publish, RESULTS_FILE } from './publish.mjs';
 import { report, utilization } from './report.mjs';
+import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.mjs';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 
 /**
@@ -41,18 +42,17 @@ const MAX_BUSY_SHARE = 0.1;
  * more than doubles the time of an empty Node.js program.
  */
 const TUNING = /^(?:(?:NODE|UV|MALLOC|QUORATE|ETCD)_|GLIBC_TUNABLES$|GO(?:GC|MAXPROCS|MEMLIMIT)$)/u;
-const CONTENDER_NAMES = [...Object.keys(CONTENDERS), 'etcd', 'etcd3'];
 
 const HELP = `npm run bench -- [options]
 
-  --contenders LIST    quorate,etcd; or all, or some of ${CONTENDER_NAMES.join(', ')}
+  --contenders LIST    quorate,etcd; or one of them
   --baseline CHECKOUT  adds another built checkout of Quorate as a contender
   --baseline-name TEXT what the report calls that checkout: its commit
   --etcd PROGRAM       measures this etcd instead of the newest one of Debian
   --workloads LIST     those with * below; or all
-  --repeats N          3
-  --seconds S          measurement duration: 3
-  --warm-up S          before each window: 20
+  --repeats N          3; throughput is measured in ${ROUNDS_PER_REPEAT} rounds for each
+  --seconds S          measurement duration: 3; a turn of a throughput workload lasts at most 1
+  --warm-up S          before each workload: 20
   --scale X            size of the workloads that count keys: 1
   --json FILE          saves the results after each workload; with --publish: docs/reference/benchmarks/results.json
   --from FILE          uses saved results instead of measuring
@@ -113,6 +113,7 @@ if (flags.publish) {
   }
   await publish(run);
 }
+if (run.samples.some((sample) => 'error' in sample)) process.exitCode = 1;
 
 /** @param {string} file @returns {Promise<Run>} */
 async function readRun(file) {
@@ -157,11 +158,10 @@ async function measureAll() {
   for (const name of Object.keys(process.env)) if (TUNING.test(name)) delete process.env[name];
   const workloads = chooseWorkloads();
   const contenders = await chooseContenders();
-  const required = contenders.flatMap(({ contender }) => contender.requires);
-  const missing = await provide(required, (line) => process.stderr.write(`${line}\n`));
-  if (missing.length > 0) throw new Error(`${howToInstall(missing)} Or choose other --contenders.`);
+  const missing = await provide(GO, (line) => process.stderr.write(`${line}\n`));
+  if (missing.length > 0) throw new Error(howToInstall(missing));
   // Compiled now, so that no cluster waits for it.
-  if (contenders.some(({ contender }) => contender.requires === GO)) await etcdGenerator();
+  await etcdGenerator();
   /** @type {Run} */
   const result = {
     date: new Date().toISOString().slice(0, 10),
@@ -182,8 +182,8 @@ async function measureAll() {
 }
 
 /**
- * The contenders take turns on each cluster, in alternating order, so that changes of the machine's speed
- * affect all of them.
+ * Measures throughput on warm clusters that take turns. The other workloads get fresh clusters in each repeat,
+ * with the contenders in alternating order.
  * @param {Run} result
  * @param {Awaited<ReturnType<typeof chooseContenders>>} contenders
  * @param {typeof WORKLOADS} workloads
@@ -206,8 +206,14 @@ async function addSamples(result, contenders, workloads) {
     }
   };
   const once = workloads.filter((each) => each.isRunOnce === true);
-  const repeated = workloads.filter((each) => each.isRunOnce !== true);
+  const repeated = workloads.filter((each) => each.isRunOnce !== true && !each.isSteady);
   await Promise.all(contenders.map((each) => add(each, 1, once)));
+  const steady = workloads.filter((each) => each.isSteady);
+  const entrants = contenders.map((each) => ({ ...each, ...settings }));
+  for await (const sample of takeTurns(entrants, steady, ROUNDS_PER_REPEAT * Number(flags.repeats))) {
+    result.samples.push(sample);
+    keep(result);
+  }
   for (let repeat = 1; repeat <= Number(flags.repeats); repeat += 1) {
     for (const cluster of new Set(repeated.map((each) => each.cluster))) {
       const chosen = repeated.filter((each) => each.cluster === cluster);
@@ -230,9 +236,9 @@ function chooseWorkloads() {
 }
 
 async function chooseContenders() {
-  const names = flags.contenders === 'all' ? CONTENDER_NAMES : flags.contenders.split(',');
-  const ofEtcd = names.some((name) => name.startsWith('etcd')) ? contendersOfEtcd(await chooseEtcd()) : {};
-  const chosen = names.map((name) => ({ name, contender: ofEtcd[name] ?? contenderNamed(name) }));
+  const chosen = await Promise.all(
+    flags.contenders.split(',').map(async (name) => ({ name, contender: await contenderNamed(name) })),
+  );
   if (flags.baseline === undefined) return chosen;
   const checkout = path.resolve(flags.baseline);
   if (!existsSync(commandLineOf(checkout))) {
@@ -240,6 +246,13 @@ async function chooseContenders() {
   }
   const about = `Quorate at ${flags['baseline-name'] ?? (await commitOf(checkout))}, with its SDK`;
   return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about) });
+}
+
+/** @param {string} name */
+async function contenderNamed(name) {
+  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'this tree, with its SDK');
+  if (name === 'etcd') return etcdContender(await chooseEtcd());
+  throw new Error(`no contender ${name}; there are quorate and etcd`);
 }
 
 async function chooseEtcd() {

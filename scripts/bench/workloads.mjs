@@ -22,8 +22,9 @@
  * @property {(trial: Trial) => Promise<Figures>} run
  * @property {number} [nodes] of the cluster, if not three
  * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
- * @property {true} [canDelayFsync] its servers run under contenders/delay-fsync.c
- * @property {true} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election
+ * @property {boolean} [isSteady] it measures the throughput of a warm cluster (take-turns.mjs)
+ * @property {boolean} [canDelayFsync] its servers run under contenders/delay-fsync.c
+ * @property {boolean} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election
  *   timeout
  * @property {Workload} [plain] set if the cluster uses mTLS and RBAC: the same workload without them
  * @property {true} [onlyQuorate]
@@ -44,7 +45,6 @@ import { maintenance } from './scenarios/maintenance.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { quietFleet } from './scenarios/quiet-fleet.mjs';
 import { requests } from './scenarios/requests.mjs';
-import { assertSecured } from './scenarios/secured.mjs';
 import { slowLeader } from './scenarios/slow-leader.mjs';
 import { putsDuringTransfers } from './scenarios/transfers.mjs';
 
@@ -241,6 +241,16 @@ export const WORKLOADS = [
   })),
 ];
 
+/** @param {readonly Workload[]} workloads */
+export function inPhaseOrder(workloads) {
+  return workloads.toSorted((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
+}
+
+/** @param {Workload} workload @param {Trial['contender']} contender */
+export function isSupported({ onlyQuorate }, { checkout }) {
+  return onlyQuorate !== true || checkout !== undefined;
+}
+
 /**
  * @param {string} name
  * @param {string} about
@@ -250,7 +260,16 @@ export const WORKLOADS = [
 function steady(name, about, order) {
   const kind = order.operation === undefined ? 'puts' : 'gets';
   const phase = order.outstanding === 1 ? /** @type {const} */ (`single ${kind}`) : kind;
-  return { name, about, compared: ['opsPerSecond'], cluster: 'shared', phase, run: requests(order), order };
+  return {
+    name,
+    about,
+    compared: ['opsPerSecond'],
+    cluster: 'shared',
+    phase,
+    run: requests(order),
+    order,
+    isSteady: true,
+  };
 }
 
 /**
@@ -309,6 +328,7 @@ function withSlowLeader(name, delayMs) {
 function onNewCluster({ name, about, order }) {
   return {
     ...steady(`${name}new`, `${about}, new cluster`, { ...order, ...FIRST_LOAD }),
+    isSteady: false,
     phase: 'first load',
   };
 }
@@ -321,11 +341,6 @@ function secured(plain) {
     about: `${plain.about}, mTLS and RBAC`,
     cluster: 'secured',
     plain,
-    async run(trial) {
-      const figures = await plain.run(trial);
-      await assertSecured(trial);
-      return figures;
-    },
   };
 }
 
@@ -341,7 +356,7 @@ function onFiveNodes(workload) {
 }
 
 /** @param {Workload} workload @returns {Workload} */
-function withGoClient({ name, about, compared, cluster, phase, run }) {
+function withGoClient({ name, about, compared, cluster, phase, run, isSteady = false }) {
   return {
     name: `${name}go`,
     about: `${about}, etcd Go client`,
@@ -351,6 +366,7 @@ function withGoClient({ name, about, compared, cluster, phase, run }) {
     run: (trial) => run({ ...trial, contender: { ...trial.contender, generator: etcdGenerator } }),
     onlyQuorate: true,
     forEtcd: name,
+    isSteady,
   };
 }
 

@@ -41,55 +41,18 @@
  *
  * @typedef {object} Contender
  * @property {string} about
- * @property {readonly Requirement[]} requires
- * @property {readonly string[] | 'all'} workloads that make sense for it
- * @property {(nodes: number, options?: StartOptions) => Promise<Instance>} start so many nodes; a contender
- *   with a list of workloads always has its usual number
+ * @property {(nodes: number, options?: StartOptions) => Promise<Instance>} start
  * @property {string} [checkout] of Quorate, whose SDK and command line are used
- * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own,
  *   instead of load.mjs
- *
- * @typedef {import('../../../test/support/engine/system-packages.mjs').Requirement} Requirement
  */
-import { GO } from '../../../test/support/programs/go-programs.mjs';
-import { THIS_CHECKOUT } from '../checkout.mjs';
-import { startCopies, startEcho, startLevel } from './baselines.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startQuorate } from './quorate.mjs';
-
-/** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */
-export const CONTENDERS = {
-  quorate: quorateIn(THIS_CHECKOUT, 'this tree, with its SDK'),
-  echo: {
-    about: 'a bare `ws` echo, for comparison',
-    requires: [],
-    workloads: ['W1', 'W2', 'R1'],
-    start: startEcho,
-    isBound: true,
-  },
-  copies: {
-    about: 'three nodes that only copy: a frame each way, a synced LevelDB put on each, for comparison',
-    requires: [],
-    workloads: ['W1'],
-    start: startCopies,
-    isBound: true,
-  },
-  level: {
-    about: 'bare LevelDB, synced, without a server, for comparison',
-    requires: [],
-    workloads: ['W1'],
-    start: startLevel,
-    isBound: true,
-  },
-};
 
 /** @param {string} checkout @param {string} about @returns {Contender} */
 export function quorateIn(checkout, about) {
   return {
     about,
-    requires: GO,
-    workloads: 'all',
     checkout,
     start: (nodes, options) => startQuorate({ nodes, checkout, ...options }),
   };
@@ -97,33 +60,14 @@ export function quorateIn(checkout, about) {
 
 /**
  * @param {import('../../../test/support/programs/newest-etcd.mjs').Etcd} etcd
- * @returns {Readonly<Record<string, Contender>>}
+ * @returns {Contender}
  */
-export function contendersOfEtcd({ program, version, whyNotNewest }) {
+export function etcdContender({ program, version, whyNotNewest }) {
   const caveat =
     whyNotNewest === undefined ? '' : '. **This is the installed version: a newer one could not be fetched**';
-  /** @type {Contender['start']} */
-  const start = (nodes, options) => startEtcd(program, nodes, options);
   return {
-    etcd: {
-      about: `etcd ${version}, with its Go client${caveat}`,
-      requires: GO,
-      workloads: 'all',
-      start,
-      generator: etcdGenerator,
-    },
-    etcd3: {
-      about: `etcd ${version}, with the npm client \`etcd3\`: the watches of a JavaScript program`,
-      requires: [],
-      workloads: ['X1', 'X1b'],
-      start,
-    },
+    about: `etcd ${version}, with its Go client${caveat}`,
+    start: (nodes, options) => startEtcd(program, nodes, options),
+    generator: etcdGenerator,
   };
-}
-
-/** @param {string} name */
-export function contenderNamed(name) {
-  const contender = CONTENDERS[name];
-  if (contender !== undefined) return contender;
-  throw new Error(`no contender ${name}; there are ${Object.keys(CONTENDERS).join(', ')}`);
 }

@@ -1,4 +1,3 @@
-import { GO } from '../../../test/support/programs/go-programs.mjs';
 import { etcdGenerator } from '../contenders/etcd.mjs';
 
 /** Below etcd's default limit of 128 operations. */
@@ -26,9 +25,6 @@ export async function fill(trial, count) {
 async function writeBatch({ contender, generator, instance }, firstKey, count) {
   const targets = [instance.addressOf(await instance.leader())];
   const order = /** @type {const} */ ({ keys: 'sequential', firstKey, tls: instance.tls });
-  if (contender.requires !== GO) {
-    return await generator.measure(contender, targets, { ...order, count, outstanding: 1_000 });
-  }
   // Transactions take a fraction of the time, but only the generator in Go has them.
   return await generator.measure({ ...contender, generator: etcdGenerator }, targets, {
     ...order,

@@ -1,0 +1,95 @@
+/**
+ * Measures throughput on warm clusters that take turns. A shared host can change its speed twofold within
+ * minutes, so only figures that were measured seconds apart can be compared. Outside its turn a cluster is
+ * paused with SIGSTOP, so that its snapshots and garbage collection cannot slow down another cluster.
+ */
+import { Cluster } from './cluster.mjs';
+import { inPhaseOrder, isSupported } from './workloads.mjs';
+
+/**
+ * @typedef {import('./workloads.mjs').Workload} Workload
+ * @typedef {import('./cluster.mjs').Entrant} Entrant
+ * @typedef {import('./run.mjs').Sample} Sample
+ * @typedef {{ entrant: Entrant, cluster: Cluster, workload: Workload }} Turn
+ */
+
+/** Even, because the order of the turns is reversed after each round. */
+export const ROUNDS_PER_REPEAT = 4;
+const MAX_TURN_MS = 1_000;
+/** Lets a resumed cluster and the new connections settle. */
+const TURN_WARMUP_MS = 300;
+
+/**
+ * Yields one sample for each turn, with the number of its round as `repeat`.
+ * @param {readonly Entrant[]} entrants @param {readonly Workload[]} workloads @param {number} rounds
+ * @returns {AsyncGenerator<Sample>}
+ */
+export async function* takeTurns(entrants, workloads, rounds) {
+  for (const group of groupBy(inPhaseOrder(workloads), (each) => (each.plain ?? each).cluster)) {
+    const pairs = entrants.map((entrant) => ({
+      entrant,
+      plain: new Cluster(entrant),
+      secured: new Cluster(entrant),
+    }));
+    // A workload shares its rounds with the variants that it is compared with: secured, and with etcd's client.
+    for (const variants of groupBy(group, (each) => each.forEtcd ?? (each.plain ?? each).name)) {
+      const turns = pairs.flatMap(({ entrant, plain, secured }) =>
+        variants
+          .filter((workload) => isSupported(workload, entrant.contender))
+          .map((workload) => ({
+            entrant,
+            workload,
+            cluster: workload.plain === undefined ? plain : secured,
+          })),
+      );
+      const names = variants.map(({ name }) => name).join(', ');
+      process.stderr.write(`${Math.round(process.uptime())} s, taking turns: ${names}\n`);
+      yield* runRounds(turns, rounds);
+    }
+    for (const cluster of pairs.flatMap(({ plain, secured }) => [plain, secured])) {
+      cluster.resume();
+      await cluster.close();
+    }
+  }
+}
+
+/** @param {readonly Turn[]} turns @param {number} rounds @returns {AsyncGenerator<Sample>} */
+async function* runRounds(turns, rounds) {
+  /** @type {Turn[]} */
+  const warm = [];
+  for (const turn of turns) {
+    const sample = await runTurn(turn, 0, turn.entrant.warmupMs);
+    if ('error' in sample) {
+      yield sample;
+      continue;
+    }
+    warm.push(turn);
+    const { earlyPerSecond } = sample.figures;
+    if (earlyPerSecond !== undefined) yield { ...sample, figures: { earlyPerSecond } };
+  }
+  for (let round = 1; round <= rounds; round += 1) {
+    for (const turn of warm) yield await runTurn(turn, round, TURN_WARMUP_MS);
+    warm.reverse();
+  }
+}
+
+/** @param {Turn} turn @param {number} round @param {number} warmupMs @returns {Promise<Sample>} */
+async function runTurn({ entrant, cluster, workload }, round, warmupMs) {
+  const about = { contender: entrant.name, workload: workload.name, repeat: round };
+  const measureMs = Math.min(MAX_TURN_MS, entrant.measureMs);
+  try {
+    cluster.resume();
+    const trial = await cluster.prepare(workload);
+    return { ...about, figures: await workload.run({ ...trial, warmupMs, measureMs }) };
+  } catch (error) {
+    process.stderr.write(`  ${entrant.name} ${workload.name} failed: ${String(error)}\n`);
+    return { ...about, error: String(error) };
+  } finally {
+    cluster.pause();
+  }
+}
+
+/** @param {readonly Workload[]} workloads @param {(workload: Workload) => string} keyOf */
+function groupBy(workloads, keyOf) {
+  return [...new Set(workloads.map(keyOf))].map((key) => workloads.filter((each) => keyOf(each) === key));
+}
