@@ -56,7 +56,7 @@ const DEFRAG_COST_PER_EVENT = 10;
 
 /**
  * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the
- * same limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the
+ * same limits. `memory` may differ between nodes: no write or digest depends on it. `firstRules` are the
  * encoded access changes with which the cluster was bootstrapped.
  */
 export function createStateMachine(

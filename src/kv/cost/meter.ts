@@ -20,7 +20,7 @@ export const COST_US = {
   /** A row of a table is examined. */
   row: 1,
   write: 3,
-  /** A value on disk is read from the page cache. */
+  /** The cost of reading a value on disk if it is in the page cache. */
   coldRead: 15,
   /** A list of access changes is applied, and its JSON is decoded or hashed. */
   accessChange: 10,

@@ -53,6 +53,14 @@ export class CapturedHistory {
     history.pinEventsFrom(this.#start, this.#chains);
   }
 
+  /**
+   * The work that counts toward a page. A snapshot gets one page per event-loop turn, so counting waits for
+   * the disk would reduce it to one row per turn, and the log could outgrow it.
+   */
+  get #cpuUs(): number {
+    return this.#meter.workUs - this.#meter.diskWaitUs;
+  }
+
   /** Yields the records as they were just before the oldest readable revision, in pages. */
   *records(maxCost: number): Generator<readonly TableRows['records'][]> {
     yield* this.#chains.buildInSteps();
@@ -61,9 +69,9 @@ export class CapturedHistory {
     const page = new RowPage<TableRows['records']>(maxCost);
     for (const texts of this.#order === 'by key' ? this.#sortedKeys() : this.#storedKeys()) {
       for (const text of texts) {
-        const { workUs } = this.#meter;
+        const beforeUs = this.#cpuUs;
         const record = this.#recordBeforeOldestEvent(text);
-        page.add(record === null ? null : { type: 'record', record }, this.#meter.workUs - workUs);
+        page.add(record === null ? null : { type: 'record', record }, this.#cpuUs - beforeUs);
         if (page.isFull) yield page.take();
       }
     }
@@ -112,9 +120,9 @@ export class CapturedHistory {
   *events(maxCost: number): Generator<readonly TableRows['history'][]> {
     const page = new RowPage<TableRows['history']>(maxCost);
     for (let event = this.#start; event < this.#boundary; event++) {
-      const { workUs } = this.#meter;
+      const beforeUs = this.#cpuUs;
       const row = this.#eventRow(event);
-      page.add(row, this.#meter.workUs - workUs);
+      page.add(row, this.#cpuUs - beforeUs);
       this.#history.unpinBefore(event + 1);
       if (page.isFull) yield page.take();
     }

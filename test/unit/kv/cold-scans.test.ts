@@ -44,3 +44,8 @@ test.each([
   store.get('k0');
   expect((store.machine.workUs - workUs) / 1_000).toBeCloseTo(chargedMs, 1);
 });
+
+test('a snapshot needs no more pages on a slow disk than on a fast one', () => {
+  const countPages = (store: Store): number => [...store.machine.capture().pages()].length;
+  expect(countPages(storeOnDisk(3))).toBe(countPages(storeOnDisk(0)));
+});
