@@ -153,7 +153,7 @@ export class NodeRuntime implements ActiveRuntime {
       flush: () => {
         this.#flush();
         this.#checkWriteStall();
-        if (!this.loop.isReplaying) progress.logIfBehind(host.clock.now());
+        if (!this.loop.isReplaying && !this.#snapshots.isCatchingUp) progress.logIfBehind(host.clock.now());
       },
       fatal: (error) => this.#node.failed(toLoopError(error)),
     });

@@ -16,7 +16,7 @@ import type { ClientConnections } from './connections.ts';
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
 /**
  * No entry is applied while a page is read. A full page of values on disk took 400 ms on a network volume,
- * and this limit allows about five of them.
+ * where this limit ends a page after about five values.
  */
 const MAX_PAGE_DISK_WAIT_US = 8_000;
 

@@ -13,11 +13,11 @@ import { MAX_BATCH_CHUNKS } from './batching-writer.ts';
  * The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit.
  */
 const MIN_PARTS = 2;
-/** 4 MiB, which keep a link of 1 Gbit/s busy at a round trip of 30 ms. */
-export const MAX_PARTS = 64;
+/** 2 MiB, as for the log. If a link suddenly slows down, heartbeats wait behind this much. */
+export const MAX_PARTS = 32;
 /**
- * How a timely and a late part change the window. In a round trip it so grows by a quarter, or is halved. A
- * short pause of either node delays all parts in flight, and must not halve the window for each of them.
+ * Each timely part grows the window by a quarter of a part, and each late one shrinks it by half a part. A
+ * pause that delays all parts in flight therefore halves the window only once.
  */
 const GROWTH_PER_PART = 1 / 4;
 const SHRINK_PER_PART = 1 / 2;
