@@ -97,3 +97,4 @@ jobs:
       - run: node --expose-gc scripts/bench/kv.mjs --keys 20000
       - run: node scripts/bench/store-size.mjs --keys 20000
       - run: node scripts/bench/fleet-restarts.mjs --clients 50
+      - run: node scripts/bench/many-clients.mjs

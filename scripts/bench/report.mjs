@@ -2,7 +2,6 @@
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
 import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.mjs';
 import { EARLY_MS } from './generator.mjs';
-import { ROUNDS_PER_REPEAT } from './take-turns.mjs';
 import { MAINTENANCE, WORKLOADS } from './workloads.mjs';
 
 /**
@@ -130,12 +129,12 @@ function spread(values) {
 }
 
 /** @param {Run} run */
-function aboutRun({ date, machine, node, commit, contenders, repeats, warmUpSeconds, scale }) {
+function aboutRun({ date, machine, node, commit, contenders, repeats, rounds, warmUpSeconds, scale }) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Steady-state throughput was measured in ${ROUNDS_PER_REPEAT * repeats} rounds after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */

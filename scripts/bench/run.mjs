@@ -31,6 +31,7 @@ import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
  * @property {number} seconds of each window
  * @property {number} warmUpSeconds before each window
  * @property {number} repeats that are complete
+ * @property {number} rounds of each throughput workload
  * @property {number} scale
  * @property {Sample[]} samples
  */
@@ -117,7 +118,11 @@ if (run.samples.some((sample) => 'error' in sample)) process.exitCode = 1;
 
 /** @param {string} file @returns {Promise<Run>} */
 async function readRun(file) {
-  return JSON.parse(await readFile(file, 'utf8'));
+  /** @type {Run} */
+  const saved = JSON.parse(await readFile(file, 'utf8'));
+  if (!Number.isInteger(saved.rounds))
+    throw new Error(`${file} was measured with an earlier method; measure again`);
+  return saved;
 }
 
 /**
@@ -172,6 +177,7 @@ async function measureAll() {
     seconds: Number(flags.seconds),
     warmUpSeconds: Number(flags['warm-up']),
     repeats: 0,
+    rounds: ROUNDS_PER_REPEAT * Number(flags.repeats),
     scale: Number(flags.scale),
     samples: [],
   };
@@ -210,7 +216,7 @@ async function addSamples(result, contenders, workloads) {
   await Promise.all(contenders.map((each) => add(each, 1, once)));
   const steady = workloads.filter((each) => each.isSteady);
   const entrants = contenders.map((each) => ({ ...each, ...settings }));
-  for await (const sample of takeTurns(entrants, steady, ROUNDS_PER_REPEAT * Number(flags.repeats))) {
+  for await (const sample of takeTurns(entrants, steady, result.rounds)) {
     result.samples.push(sample);
     keep(result);
   }
