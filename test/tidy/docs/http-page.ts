@@ -121,7 +121,8 @@ const GROUPS: Readonly<Record<RouteGroup, string>> = {
 - **Reads** return the value as raw bytes, or 404 if the key does not exist. The headers \`quorate-mod-revision\`, \`quorate-create-revision\`,
   \`quorate-version\` and \`quorate-remaining-ms\` (the TTL) describe the key, and \`quorate-revision\` is the store's revision.
 - **Scans** return a JSON page with \`revision\`, \`count\`, \`more\` and \`records\`. Keys and values that are not UTF-8 appear as \`{"b64": "…"}\`. If the
-  page has a \`resume\` field, pass it as \`after\` to get the next page. For a consistent snapshot, also pass the first page's \`revision\` as
+  page has a \`resume\` field, percent-encode its bytes and pass them as \`after\` to get the next page. \`count\` is the number of records in this page, and
+  can be below \`limit\` even if \`more\` is true. For a consistent snapshot, also pass the first page's \`revision\` as
   \`atRevision\`.
 - **Writes** return JSON with the \`revision\`. A delete also returns \`deleted\`, and an increment returns the new \`value\` as a string. Conditional
   writes and increments also require the \`read\` permission.
