@@ -120,8 +120,9 @@ if (run.samples.some((sample) => 'error' in sample)) process.exitCode = 1;
 async function readRun(file) {
   /** @type {Run} */
   const saved = JSON.parse(await readFile(file, 'utf8'));
-  if (!Number.isInteger(saved.rounds))
+  if (!Number.isInteger(saved.rounds)) {
     throw new Error(`${file} was measured with an earlier method; measure again`);
+  }
   return saved;
 }
 

@@ -83,8 +83,9 @@ async function runTurn({ entrant, cluster, workload }, round, warmupMs) {
     const leader = await trial.instance.leader();
     const figures = await workload.run({ ...trial, warmupMs, measureMs });
     // A pause does not stop the election timers, and the load would then have gone through a follower.
-    if ((await trial.instance.leader()).id !== leader.id)
+    if ((await trial.instance.leader()).id !== leader.id) {
       throw new Error('the leader changed during the turn');
+    }
     return { ...about, figures };
   } catch (error) {
     process.stderr.write(`  ${entrant.name} ${workload.name} failed: ${String(error)}\n`);

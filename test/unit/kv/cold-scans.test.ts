@@ -46,6 +46,6 @@ test.each([
 });
 
 test('a snapshot needs no more pages on a slow disk than on a fast one', () => {
-  const countPages = (store: Store): number => [...store.machine.capture().pages()].length;
-  expect(countPages(storeOnDisk(3))).toBe(countPages(storeOnDisk(0)));
+  const [slow, fast] = [3, 0].map((readMs) => [...storeOnDisk(readMs).machine.capture().pages()].length);
+  expect(slow).toBe(fast);
 });
