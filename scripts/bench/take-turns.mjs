@@ -18,6 +18,8 @@ export const ROUNDS_PER_REPEAT = 4;
 const MAX_TURN_MS = 1_000;
 /** Lets a resumed cluster and the new connections settle. */
 const TURN_WARMUP_MS = 300;
+/** A pause does not stop the election timers, so a cluster sometimes elects a new leader when it resumes. */
+const MAX_TURN_ATTEMPTS = 2;
 
 /**
  * Yields one sample for each turn, with the number of its round as `repeat`.
@@ -80,13 +82,13 @@ async function runTurn({ entrant, cluster, workload }, round, warmupMs) {
   try {
     cluster.resume();
     const trial = await cluster.prepare(workload);
-    const leader = await trial.instance.leader();
-    const figures = await workload.run({ ...trial, warmupMs, measureMs });
-    // A pause does not stop the election timers, and the load would then have gone through a follower.
-    if ((await trial.instance.leader()).id !== leader.id) {
-      throw new Error('the leader changed during the turn');
+    for (let attempt = 1; attempt <= MAX_TURN_ATTEMPTS; attempt += 1) {
+      const leader = await trial.instance.leader();
+      const figures = await workload.run({ ...trial, warmupMs, measureMs });
+      // After a leader change, the load has gone through a follower.
+      if ((await trial.instance.leader()).id === leader.id) return { ...about, figures };
     }
-    return { ...about, figures };
+    throw new Error('the leader changed during the turn');
   } catch (error) {
     process.stderr.write(`  ${entrant.name} ${workload.name} failed: ${String(error)}\n`);
     return { ...about, error: String(error) };

@@ -44,7 +44,7 @@ test('examples/hello.mjs is the application that the README shows', () => {
 });
 
 test('a changed figure of the README is corrected, and one without a source is reported', () => {
-  const changed = README.replaceAll(/\*\*[\d,]+ ms\*\*/gu, '**1 ms**');
+  const changed = README.replaceAll(/[\d.]+×/gu, '9.9×');
   expect(changed).not.toBe(README);
   expect(withPresentFigures(changed)).toBe(withPresentFigures(README));
   expect(untiedFigures(`${README}It starts in 0.5 s.`)).toEqual(['0.5 s']);

@@ -14,23 +14,16 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
   const tunedFailover = "leader failover, etcd with Quorate's timeouts";
-  const [killedMs, etcdKilledMs] = benchmark('leader failover', 'write downtime after SIGKILL');
-  const [, tunedKilledMs] = benchmark(tunedFailover, 'write downtime after SIGKILL');
   const [millions, gib] = find(
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
   );
-  const [single, etcdSingle] = benchmark('sequential puts');
-  const [many, etcdMany] = benchmark('64 concurrent puts');
-  const [memory, etcdMemory] = benchmark('idle cluster, 100,000 keys', 'RSS');
-  const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
-    quote`**${killedMs} ms** after the leader is killed`,
-    quote`(etcd: ${etcdKilledMs} ms, or ${tunedKilledMs} ms with Quorate's shorter timeouts)`,
-    quote`**${many} writes/s** (etcd: ${etcdMany})`,
-    quote`(${etcdSingle} writes/s against ${single})`,
-    quote`(${etcdMemory} MiB against ${memory} with`,
-    quote`(${etcdCatchUp} ms against ${catchUp} after`,
+    quote`writers reach ${ratio('64 concurrent puts')}×`,
+    quote`writes pause ${ratio(tunedFailover, 'write downtime after SIGKILL')}×`,
+    quote`one writer reaches ${ratio('sequential puts')}×`,
+    quote`under load takes ${ratio('maintenance under load', 'node replacement, duration')}×`,
+    quote`needs ${ratio('idle cluster, 100,000 keys', 'RSS')}× the memory`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];
 }
@@ -64,16 +57,15 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the medians of Quorate and etcd in a row of the results table of docs/reference/benchmarks.md. */
-function benchmark(workload: string, metric = ''): readonly string[] {
+/** Returns the rounded ratio to etcd in a row of the results table of docs/reference/benchmarks.md. */
+function ratio(workload: string, metric = ''): string {
   const [, results = ''] = readText('docs/reference/benchmarks.md').split('## Results');
   const rows = results
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(metric));
-  const cellOf = (system: string): string => row?.[rows[0]?.indexOf(system) ?? -1] ?? '';
-  const [, median] = /^(\S+) \([\d.]+x\)$/u.exec(cellOf('quorate')) ?? [];
+  const [, median] = /\(([\d.]+)x\)$/u.exec(row?.[rows[0]?.indexOf('quorate') ?? -1] ?? '') ?? [];
   if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
-  return [median, cellOf('etcd')];
+  return Number(median).toFixed(1);
 }
