@@ -235,7 +235,7 @@ export class EtcdAdapter {
       return finishCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
     }
     const { 'grpc-encoding': encoding = 'identity' } = headers;
-    if (encoding !== 'identity' && encoding !== 'gzip') {
+    if (encoding !== 'identity') {
       const message = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
       return finishCall(stream, new EtcdError(GRPC.UNIMPLEMENTED, message));
     }

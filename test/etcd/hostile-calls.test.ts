@@ -123,6 +123,20 @@ describe('on a node with 8 MiB for requests', { tags: ['linux'] }, () => {
     return session.on('error', () => {});
   }
 
+  test.each([
+    ['/grpc.health.v1.Health/Watch', Buffer.of()],
+    ['/v3electionpb.Election/Observe', Buffer.of(0x0a, 1, 0x65)],
+  ])('%s discards the data after its request, and stays open', async (path, message) => {
+    const stream = attacker().request({ ':method': 'POST', ':path': path });
+    const ended = closed(stream.resume()).then(() => 'closed');
+    stream.write(withPrefix(message));
+    for (let sentMib = 0; sentMib < 40; sentMib += 1) {
+      const written = new Promise((resolve) => stream.write(padded(), () => resolve('open')));
+      expect(await Promise.race([ended, written])).toBe('open');
+    }
+    expect(stream.closed).toBe(false);
+  });
+
   /** Resolves when the node has closed the connection of these calls. */
   async function calls(count: number, path: string, body: Buffer, settings?: Settings): Promise<void> {
     const session = attacker(settings);

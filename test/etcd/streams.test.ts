@@ -166,17 +166,17 @@ describe.each([
     expect(await health.take(1)).toEqual([{ status }]);
   });
 
-  test('requests may be compressed with gzip, and with nothing else', async () => {
-    const gzip = { 'grpc-encoding': 'gzip' };
-    await server.grpc.call(rpc.PUT, put('zipped', 'value'), gzip);
-    expect(text((await server.grpc.call(rpc.RANGE, keys('zipped'))).kvs[0]?.value)).toBe('value');
-    expect(await server.grpc.call(rpc.KEEP_ALIVE, { ID: 5n }, gzip)).toMatchObject({ ID: 5n });
-    await expect(server.grpc.call(rpc.PUT, put('zipped', 'x'.repeat(1_600_000)), gzip)).rejects.toThrow(
-      'etcdserver: request is too large',
-    );
+  test('a request with an unsupported compression is rejected', async () => {
     await expect(server.grpc.call(rpc.PUT, put('a'), { 'grpc-encoding': 'br' })).rejects.toMatchObject({
       code: 12,
       message: 'grpc: Decompressor is not installed for grpc-encoding "br"',
     });
+  });
+});
+
+test('unlike etcd, Quorate rejects gzip', async () => {
+  await expect(both.quorate.call(rpc.PUT, put('a'), { 'grpc-encoding': 'gzip' })).rejects.toMatchObject({
+    code: 12,
+    message: 'grpc: Decompressor is not installed for grpc-encoding "gzip"',
   });
 });

@@ -88,13 +88,11 @@ export async function getLeader(
  * until the client cancels the call.
  */
 export async function observe(
-  requests: AsyncIterable<MessageOf<typeof schema.LeaderRequest>>,
+  { name }: MessageOf<typeof schema.LeaderRequest>,
   send: (response: PartialMessage<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
   call: CallContext,
 ): Promise<void> {
-  for await (const { name } of requests) {
-    for (;;) await observeCurrentLeader(name, send, call);
-  }
+  for (;;) await observeCurrentLeader(name, send, call);
 }
 
 /**

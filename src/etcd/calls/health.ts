@@ -21,19 +21,17 @@ export async function checkHealth(
  * It fails when the node stops, so that it does not delay the shutdown.
  */
 export async function watchHealth(
-  requests: AsyncIterable<MessageOf<typeof HealthCheckRequest>>,
+  { service }: MessageOf<typeof HealthCheckRequest>,
   send: (response: PartialMessage<MessageOf<typeof HealthCheckResponse>>) => Promise<void>,
   { node, link, signal }: CallContext,
 ): Promise<void> {
-  for await (const { service } of requests) {
-    let sent: string | null = null;
-    for await (const isServing of node.followHealth(signal)) {
-      // Thousands of calls can continue at the same moment.
-      await link.turn();
-      const status = service === '' ? (isServing ? 'SERVING' : 'NOT_SERVING') : 'SERVICE_UNKNOWN';
-      if (status !== sent) await send({ status });
-      sent = status;
-    }
-    throw etcdError('stopped');
+  let sent: string | null = null;
+  for await (const isServing of node.followHealth(signal)) {
+    // Thousands of calls can continue at the same moment.
+    await link.turn();
+    const status = service === '' ? (isServing ? 'SERVING' : 'NOT_SERVING') : 'SERVICE_UNKNOWN';
+    if (status !== sent) await send({ status });
+    sent = status;
   }
+  throw etcdError('stopped');
 }

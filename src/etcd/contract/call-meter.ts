@@ -26,9 +26,4 @@ export interface CallMeter {
   onPartialMessage(receivedBytes: number): void;
   /** Reports that the awaited message is complete. */
   onMessageComplete(): void;
-  /**
-   * Resolves when the call may run one costly step. The calls of a connection get such turns one at a time,
-   * so that each step is charged before the next begins.
-   */
-  exclusiveTurn(): Promise<void>;
 }

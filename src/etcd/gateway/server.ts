@@ -37,25 +37,26 @@ export async function serveJson(
   bounds: Omit<JsonBodyLimits, 'turn'>,
 ): Promise<number> {
   const body = request.iterator({ destroyOnReturn: false });
-  const maxFields = method.kind === 'unary' ? method.maxFields : undefined;
+  const maxFields = method.kind === 'stream' ? undefined : method.maxFields;
   const requests = readJsonMessages(body, { ...bounds, maxFields, turn: call.link.turn });
   try {
     if (method.kind === 'unary') {
-      const { value, done } = await requests.next();
-      await requests.return(undefined);
-      // Treat an empty body as a request with no fields set.
-      const parts = await method.respond(JSON_FORMAT, done === true ? {} : value, call);
+      const parts = await method.respond(JSON_FORMAT, await readSingleRequest(requests), call);
       if (parts.every(isBytes)) sendUnaryResponse(response, 200, parts, call);
       else await streamUnaryResponse(response, parts, call);
       return GRPC.OK;
     }
     disableIdleTimeout(request);
-    await method.serve(
-      JSON_FORMAT,
-      requests,
-      async (result) => await writeStreamMessage(response, [RESULT_BEGINS, ...result, LINE_ENDS], call),
-      call,
-    );
+    const send = (result: EncodedParts): Promise<void> =>
+      writeStreamMessage(response, [RESULT_BEGINS, ...result, LINE_ENDS], call);
+    if (method.kind === 'stream') {
+      await method.serve(JSON_FORMAT, requests, send, call);
+    } else {
+      const message = await readSingleRequest(requests);
+      // Discard the rest of the body, because the idle timeout stays on until the body has ended.
+      request.resume();
+      await method.serve(JSON_FORMAT, message, send, call);
+    }
     if (!response.headersSent) response.writeHead(200, HEADERS);
     response.end();
     return GRPC.OK;
@@ -68,6 +69,12 @@ export async function serveJson(
     // Discard any unread part of the body, so that the next request on this connection can be read.
     request.resume();
   }
+}
+
+/** Reads the first message of a body. An empty body counts as a request with no fields set. */
+async function readSingleRequest(requests: AsyncIterable<Json>): Promise<Json> {
+  for await (const request of requests) return request;
+  return {};
 }
 
 /** Disables the connection's idle timeout, because a watch may send nothing for a long time. */
@@ -91,11 +98,11 @@ export function maxJsonBytes(maxRequestBytes: number): number {
 }
 
 /**
- * Returns the error for a malformed request. As in etcd, unary and streaming calls use different status
- * codes.
+ * Returns the error for a malformed request. As in etcd, calls with one request and with a stream of
+ * requests use different status codes.
  */
 function toMalformedError({ message }: MalformedMessage, { kind }: EtcdMethod): EtcdError {
-  return new EtcdError(kind === 'unary' ? GRPC.INVALID_ARGUMENT : GRPC.UNKNOWN, message);
+  return new EtcdError(kind === 'stream' ? GRPC.UNKNOWN : GRPC.INVALID_ARGUMENT, message);
 }
 
 function sendError(response: ServerResponse, { code, message }: EtcdError, call: CallContext): void {

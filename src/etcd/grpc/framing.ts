@@ -3,10 +3,8 @@
  * length.
  */
 import type { Readable } from 'node:stream';
-import { gunzipSync } from 'node:zlib';
 
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { isError } from '../../wire/thrown.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 
@@ -48,8 +46,6 @@ class MessageBuffer {
   #buffer: Uint8Array = NO_BYTES;
   /** The number of buffered bytes that `next` has not returned yet. */
   length = 0;
-  /** Whether the message that `next` returned last is compressed. */
-  isCompressed = false;
   #hasOverflowed = false;
 
   constructor(maxBytes: number) {
@@ -90,15 +86,17 @@ class MessageBuffer {
 
   /**
    * Returns the next complete message, or null if there is none yet. Throws `EtcdError` if a message is
-   * too large, or if too much is buffered.
+   * compressed or too large, or if too much is buffered.
    */
   next(): Uint8Array | null {
     if (this.#hasOverflowed) throw etcdError('tooManyRequests');
     if (this.length < LENGTH_PREFIX_BYTES) return null;
+    if (this.#buffer[0] !== 0) {
+      throw new EtcdError(GRPC.UNIMPLEMENTED, 'compressed requests are not supported');
+    }
     const end = LENGTH_PREFIX_BYTES + checkedLength(readLengthPrefix(this.#buffer), this.#maxBytes);
     if (this.length < end) return null;
     const message = this.#buffer.subarray(LENGTH_PREFIX_BYTES, end);
-    this.isCompressed = this.#buffer[0] !== 0;
     this.length -= end;
     this.#buffer = this.length === 0 ? NO_BYTES : this.#buffer.subarray(end);
     return message;
@@ -114,7 +112,6 @@ const NO_METER: CallMeter = {
   setHeldBytes: () => {},
   onPartialMessage: () => {},
   onMessageComplete: () => {},
-  exclusiveTurn: async () => {},
 };
 
 /**
@@ -150,7 +147,6 @@ export async function* readMessages(
       if (next !== null) {
         last = next;
         meter.onMessageComplete();
-        if (messages.isCompressed) last = await decompress(next, stream, maxBytes, meter);
         meter.setHeldBytes(messages.retainedBytes(last));
         yield last;
       } else if (isEnded) {
@@ -169,8 +165,8 @@ export async function* readMessages(
 }
 
 /**
- * Reads the single message of a unary call. The message counts as held until the call ends. Throws
- * `EtcdError`.
+ * Reads the single request of a unary or server-streaming call. The message counts as held until the call
+ * ends. Throws `EtcdError`.
  */
 export async function readUnaryMessage(
   stream: Readable,
@@ -199,31 +195,7 @@ export async function readUnaryMessage(
     messages.end();
     throw new EtcdError(GRPC.INTERNAL, 'the request has no message');
   }
-  if (!messages.isCompressed) return message;
-  const plain = await decompress(message, stream, maxBytes, meter);
-  meter.setHeldBytes(messages.retainedBytes(plain));
-  return plain;
-}
-
-/**
- * Decompresses a gzip message, whose result must not exceed `maxBytes`. Throws `EtcdError`. It does not use
- * the thread pool, where it would delay the writes of the log and be charged to no client.
- */
-async function decompress(
-  message: Uint8Array,
-  stream: Readable,
-  maxBytes: number,
-  meter: CallMeter,
-): Promise<Uint8Array> {
-  await meter.exclusiveTurn();
-  // The memory of a canceled call is no longer counted.
-  if (stream.destroyed) throw new EtcdError(GRPC.CANCELLED, 'the client canceled the call');
-  try {
-    return gunzipSync(message, { maxOutputLength: maxBytes });
-  } catch (error) {
-    if (isError(error) && error.name === 'RangeError') throw etcdError('requestTooLarge');
-    throw new EtcdError(GRPC.INTERNAL, 'grpc: failed to decompress the message');
-  }
+  return message;
 }
 
 /**

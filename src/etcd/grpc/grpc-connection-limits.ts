@@ -68,7 +68,6 @@ export class GrpcConnection {
   #callsSincePause = -ANONYMOUS_PAUSE.freeCalls;
   #cancelPause: Cancel | null = null;
   #cancelEnd: Cancel;
-  #lastTurn = Promise.resolve();
 
   constructor(socket: Socket, session: ServerHttp2Session, host: GrpcConnectionServices) {
     this.host = host;
@@ -133,12 +132,6 @@ export class GrpcConnection {
     this.addHeldBytes(0);
   }
 
-  /** See `CallMeter.exclusiveTurn`. */
-  exclusiveTurn(): Promise<void> {
-    this.#lastTurn = this.#lastTurn.then(this.host.turn);
-    return this.#lastTurn;
-  }
-
   addHeldBytes(bytes: number): void {
     this.#bytes += bytes;
     this.#account.setHeldBytes(this.#bytes + (this.#isAnonymous ? ANONYMOUS_CONNECTION_BYTES : 0));
@@ -200,10 +193,6 @@ class StreamMeter implements CallMeter {
     if (change === 0) return;
     this.#bytes += change;
     this.#connection.addHeldBytes(change);
-  }
-
-  exclusiveTurn(): Promise<void> {
-    return this.#connection.exclusiveTurn();
   }
 
   onPartialMessage(receivedBytes: number): void {

@@ -62,6 +62,7 @@ export async function serveGrpc(
   call: CallContext,
   { maxRequestBytes, meter, schedule }: GrpcCallOptions,
 ): Promise<void> {
+  const send = (response: EncodedParts): Promise<void> => writeMessage(stream, response, call);
   try {
     switch (method?.kind) {
       case undefined:
@@ -73,16 +74,19 @@ export async function serveGrpc(
         if (data !== undefined && parts.length === 1 && isBytes(data)) {
           return finishCall(stream, OK, { data, call });
         }
-        await writeMessage(stream, parts, call);
+        await send(parts);
         return finishCall(stream, OK);
       }
-      case 'stream':
+      case 'serverStream':
         await method.serve(
           PROTOBUF_FORMAT,
-          readMessages(stream, maxRequestBytes, meter),
-          async (response) => await writeMessage(stream, response, call),
+          await readUnaryMessage(stream, maxRequestBytes, meter),
+          send,
           call,
         );
+        return finishCall(stream, OK);
+      case 'stream':
+        await method.serve(PROTOBUF_FORMAT, readMessages(stream, maxRequestBytes, meter), send, call);
         return finishCall(stream, OK);
     }
   } catch (error) {

@@ -17,7 +17,13 @@ import * as schema from '../schema/kv.ts';
 import * as lease from '../schema/lease.ts';
 import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { type EtcdMethod, mutatingMethod, streamingMethod, unaryMethod } from './method.ts';
+import {
+  type EtcdMethod,
+  mutatingMethod,
+  serverStreamingMethod,
+  streamingMethod,
+  unaryMethod,
+} from './method.ts';
 
 /**
  * One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler.
@@ -26,7 +32,11 @@ type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdM
 
 const KV: readonly MethodEntry[] = [
   ['KV/Range', '/kv/range', unaryMethod(schema.RangeRequest, schema.RangeResponse, readRange)],
-  ['KV/RangeStream', null, streamingMethod(schema.RangeRequest, schema.RangeStreamResponse, streamRange)],
+  [
+    'KV/RangeStream',
+    null,
+    serverStreamingMethod(schema.RangeRequest, schema.RangeStreamResponse, streamRange),
+  ],
   ['KV/Put', '/kv/put', mutatingMethod(schema.PutRequest, schema.PutResponse, kv.put)],
   [
     'KV/DeleteRange',
@@ -125,7 +135,7 @@ const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Observe',
     '/election/observe',
-    streamingMethod(locks.LeaderRequest, locks.LeaderResponse, election.observe),
+    serverStreamingMethod(locks.LeaderRequest, locks.LeaderResponse, election.observe),
   ],
   [
     'Election/Resign',
@@ -159,7 +169,7 @@ const MAINTENANCE: readonly MethodEntry[] = [
   [
     'Maintenance/Snapshot',
     '/maintenance/snapshot',
-    streamingMethod(members.EmptyMessage, members.SnapshotResponse, async (_, send, call) => {
+    serverStreamingMethod(members.EmptyMessage, members.SnapshotResponse, async (_, send, call) => {
       await maintenance.snapshot(send, call);
     }),
   ],
@@ -230,7 +240,11 @@ const AUTH: readonly MethodEntry[] = [
 
 const HEALTH: readonly MethodEntry[] = [
   ['Health/Check', null, unaryMethod(access.HealthCheckRequest, access.HealthCheckResponse, checkHealth)],
-  ['Health/Watch', null, streamingMethod(access.HealthCheckRequest, access.HealthCheckResponse, watchHealth)],
+  [
+    'Health/Watch',
+    null,
+    serverStreamingMethod(access.HealthCheckRequest, access.HealthCheckResponse, watchHealth),
+  ],
 ];
 
 /** All methods, grouped by the Protocol Buffers package of their service. */

@@ -31,7 +31,21 @@ export interface UnaryMethod {
   respond<Body>(format: MessageFormat<Body>, request: Body, call: CallContext): Promise<EncodedParts>;
 }
 
-/** A streaming method: one call can have any number of requests and responses. */
+/** A method with one request and any number of responses. */
+export interface ServerStreamingMethod {
+  readonly kind: 'serverStream';
+  /** The most fields that the request may have. */
+  readonly maxFields: number;
+  /** Serves one call. `send` behaves as in `StreamingMethod`. */
+  serve<Body>(
+    format: MessageFormat<Body>,
+    request: Body,
+    send: (response: EncodedParts) => Promise<void>,
+    call: CallContext,
+  ): Promise<void>;
+}
+
+/** A bidirectional streaming method: one call can have any number of requests and responses. */
 export interface StreamingMethod {
   readonly kind: 'stream';
   /**
@@ -46,7 +60,7 @@ export interface StreamingMethod {
   ): Promise<void>;
 }
 
-export type EtcdMethod = UnaryMethod | StreamingMethod;
+export type EtcdMethod = UnaryMethod | ServerStreamingMethod | StreamingMethod;
 
 export function unaryMethod<Request, Response>(
   request: MessageType<Request>,
@@ -85,6 +99,26 @@ export function mutatingMethod<Request, Response>(
   });
 }
 
+export function serverStreamingMethod<Request, Response>(
+  request: MessageType<Request>,
+  response: MessageType<Response>,
+  serve: (
+    request: Request,
+    send: (response: PartialMessage<Response>) => Promise<void>,
+    call: CallContext,
+  ) => Promise<void>,
+): ServerStreamingMethod {
+  return {
+    kind: 'serverStream',
+    maxFields: request.maxFields,
+    serve: async (format, body, send, call) => {
+      await call.link.turn();
+      const message = format.read(request, body);
+      await serveStream(() => serve(message, orderedSender(format, response, send, call), call), call);
+    },
+  };
+}
+
 export function streamingMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
@@ -98,29 +132,39 @@ export function streamingMethod<Request, Response>(
     kind: 'stream',
     serve: async (format, bodies, send, call) => {
       const requests = decodeRequests(bodies, (body) => format.read(request, body), call);
-      // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response
-      // from overtaking a large one that is still being encoded.
-      let previous: Promise<unknown> = Promise.resolve();
-      const sendInOrder = async (draft: PartialMessage<Response>): Promise<void> => {
-        const passed = Promise.all([encodeResponse(format, response, draft, call), previous]).then(
-          ([parts]) => ({
-            taken: send(parts),
-          }),
-        );
-        previous = passed;
-        await (await passed).taken;
-      };
-      if (call.requiresLeader) await serveWhileLed(() => serve(requests, sendInOrder, call), call);
-      else await serve(requests, sendInOrder, call);
+      await serveStream(() => serve(requests, orderedSender(format, response, send, call), call), call);
     },
   };
 }
 
+/** Returns a function that encodes responses, and passes them to `send` in the order of its calls. */
+function orderedSender<Body, Response>(
+  format: MessageFormat<Body>,
+  type: MessageType<Response>,
+  send: (response: EncodedParts) => Promise<void>,
+  call: CallContext,
+): (draft: PartialMessage<Response>) => Promise<void> {
+  // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response
+  // from overtaking a large one that is still being encoded.
+  let previous: Promise<unknown> = Promise.resolve();
+  return async (draft) => {
+    const passed = Promise.all([encodeResponse(format, type, draft, call), previous]).then(([parts]) => ({
+      taken: send(parts),
+    }));
+    previous = passed;
+    await (await passed).taken;
+  };
+}
+
 /**
- * Serves a stream until the node has lost its leader. The handler then ends, as after a cancellation by the
- * client.
+ * Runs the handler of a stream. A call that requires a leader fails when the node loses its leader. The
+ * handler then ends, as after a cancellation by the client.
  */
-async function serveWhileLed(serve: () => Promise<void>, { node, link }: CallContext): Promise<void> {
+async function serveStream(
+  serve: () => Promise<void>,
+  { node, link, requiresLeader }: CallContext,
+): Promise<void> {
+  if (!requiresLeader) return await serve();
   await node.leader.require();
   const failure = new StreamFailure();
   // Thousands of streams can end at the same moment, so each waits for its turn.

@@ -1,7 +1,6 @@
 /** One gRPC connection to one node, without retries. Works with etcd and with Quorate. */
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import type { SecureContextOptions } from 'node:tls';
-import { gzipSync } from 'node:zlib';
 
 import { LENGTH_PREFIX_BYTES, readMessages, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
@@ -94,11 +93,7 @@ export class EtcdConnection implements Disposable {
     return {
       send: (draft) => {
         const data = rpc.request.encode(draft, new Uint8Array(LENGTH_PREFIX_BYTES));
-        stream.write(
-          metadata['grpc-encoding'] === 'gzip'
-            ? gzipFrame(data.subarray(LENGTH_PREFIX_BYTES))
-            : writeLengthPrefix(data),
-        );
+        stream.write(writeLengthPrefix(data));
       },
       end: () => void stream.end(),
       cancel: () => stream.close(8),
@@ -110,11 +105,6 @@ export class EtcdConnection implements Disposable {
   [Symbol.dispose](): void {
     this.#session.destroy();
   }
-}
-
-/** Returns a compressed message with its gRPC prefix. */
-export function gzipFrame(message: Uint8Array): Uint8Array {
-  return writeLengthPrefix(Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(message)]));
 }
 
 async function* decoded<Response>(

@@ -3,13 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import {
-  LENGTH_PREFIX_BYTES,
-  readMessages,
-  readUnaryMessage,
-  writeLengthPrefix,
-} from '../../../src/etcd/grpc/framing.ts';
-import { gzipFrame } from '../../support/etcd/connection.ts';
+import { LENGTH_PREFIX_BYTES, readMessages, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 
 function framed(message: Uint8Array): Uint8Array {
   return writeLengthPrefix(Buffer.concat([new Uint8Array(LENGTH_PREFIX_BYTES), message]));
@@ -41,28 +35,8 @@ test('a stream fails with "too many requests" if its client sends far more data 
   await expect(messages.next()).rejects.toThrow('too many requests');
 });
 
-test.each(['unary', 'stream'])(
-  'a compressed %s message is limited and counted by its decompressed size',
-  async (kind) => {
-    const maxBytes = 100_000;
-    let heldBytes = 0;
-    const meter = {
-      setHeldBytes: (bytes: number): void => {
-        heldBytes = bytes;
-      },
-      onPartialMessage: () => {},
-      onMessageComplete: () => {},
-      exclusiveTurn: async () => {},
-    };
-    const read = async (frame: Uint8Array): Promise<unknown> => {
-      const stream = new PassThrough();
-      stream.write(frame);
-      if (kind === 'unary') return await readUnaryMessage(stream, maxBytes, meter);
-      return (await readMessages(stream, maxBytes, meter).next()).value;
-    };
-    expect(await read(gzipFrame(new Uint8Array(maxBytes)))).toHaveLength(maxBytes);
-    expect(heldBytes).toBeGreaterThanOrEqual(maxBytes);
-    await expect(read(gzipFrame(new Uint8Array(maxBytes + 1)))).rejects.toThrow('request is too large');
-    await expect(read(Buffer.of(1, 0, 0, 0, 2, 7, 7))).rejects.toThrow('failed to decompress');
-  },
-);
+test('a compressed message is rejected as soon as its prefix arrives', async () => {
+  const stream = new PassThrough();
+  stream.write(Buffer.of(1, 0, 0, 0, 2));
+  await expect(readMessages(stream, 1_000).next()).rejects.toThrow('compressed requests are not supported');
+});

@@ -76,7 +76,7 @@ test('a range stream counts the page that it holds back, but not as an unsent re
   };
   const end = new AbortController();
   const request = RangeRequest.fromJson({ key: btoa('k'), range_end: btoa('l') });
-  await streamRange(Readable.from([request]), async () => {}, { ...callOver(link), signal: end.signal });
+  await streamRange(request, async () => {}, { ...callOver(link), signal: end.signal });
   end.abort();
   expect([heldPages, link.requestBytes]).toEqual([[0, 1, 1], 0]);
 });

@@ -5,7 +5,7 @@
  */
 import type { KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { EtcdError, etcdError, GRPC } from '../../contract/etcd-errors.ts';
+import { EtcdError, GRPC } from '../../contract/etcd-errors.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import { toList } from '../../protobuf/streamed.ts';
 import type { RangeRequest, RangeResponse, RangeStreamResponse } from '../../schema/kv.ts';
@@ -15,17 +15,13 @@ import { estimateRecordMemory, ResponseMemory } from './response-memory.ts';
 import { RevisionReader } from './revision-reader.ts';
 
 export async function streamRange(
-  requests: AsyncIterable<RangeRequest>,
+  request: RangeRequest,
   send: (response: PartialMessage<RangeStreamResponse>) => Promise<void>,
   call: CallContext,
 ): Promise<void> {
-  for await (const request of requests) {
-    const error = validateRange(request) ?? checkStreamable(request);
-    if (error !== null) throw error;
-    for await (const part of readParts(request, call)) await send({ range_response: part });
-    return;
-  }
-  throw etcdError('emptyKey');
+  const error = validateRange(request) ?? checkStreamable(request);
+  if (error !== null) throw error;
+  for await (const part of readParts(request, call)) await send({ range_response: part });
 }
 
 /** Returns etcd's error for the options that only `KV.Range` has, or null. */

@@ -16,7 +16,7 @@ export class MethodMetrics {
   readonly #ended = new Map<number, number>();
   #begun = 0;
 
-  constructor({ kind }: { readonly kind: 'unary' | 'stream' }) {
+  constructor({ kind }: { readonly kind: 'unary' | 'serverStream' | 'stream' }) {
     this.isUnary = kind === 'unary';
   }
 
