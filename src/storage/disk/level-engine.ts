@@ -57,11 +57,11 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
 }
 
 /**
- * Rejects with DATA_LOCKED if the database is open, even in this process, where a POSIX lock reports no
- * conflict. The two options contradict each other, so LevelDB takes the lock and then fails without opening
- * the database. Creates the lock file if it is missing.
+ * Takes and releases the database's lock, or rejects with DATA_LOCKED. The two options contradict each other,
+ * so LevelDB takes the lock and then fails without opening the database. Use `assertUnlocked` (lock.ts), which
+ * first protects a lock that this process holds.
  */
-export async function assertNotOpen(location: string): Promise<void> {
+export async function probeLock(location: string): Promise<void> {
   await new Level(location, { createIfMissing: false, errorIfExists: true })
     .open()
     .catch((error: unknown) => {

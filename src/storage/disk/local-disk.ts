@@ -28,8 +28,8 @@ import { findDatabaseCorruption, readWal } from '../level-files/read-database.ts
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
-import { assertNotOpen, openLevelEngine } from './level-engine.ts';
-import { acquireDirectoryLock, isLockedByThisProcess } from './lock.ts';
+import { openLevelEngine } from './level-engine.ts';
+import { acquireDirectoryLock, assertUnlocked } from './lock.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
 
@@ -133,7 +133,7 @@ class LocalDirectory implements DirectoryHandle {
     this.#opening.add(realPath);
     let engine: KeyValueEngine | null = null;
     try {
-      if (await isLockedByThisProcess(this.#log)) throw directoryLockedError(this.path);
+      await assertUnlocked(this.#log);
       if (options.createIfMissing) await ensureDirectoryDurably(this.#log);
       else await this.#verifyAndReplayLog(options);
       engine = await openLevelEngine(this.#log, options);
@@ -157,7 +157,6 @@ class LocalDirectory implements DirectoryHandle {
     if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null) {
       throw corruptError(`the log in ${this.path} is missing or has no CURRENT file`);
     }
-    await assertNotOpen(this.#log);
     await mkdir(this.#replayDirectory, PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error;
     });
@@ -176,13 +175,10 @@ class LocalDirectory implements DirectoryHandle {
     }
   }
 
-  async #assertUnlocked(): Promise<void> {
+  async quarantineData(): Promise<void> {
+    // `assertUnlocked` would overwrite LevelDB's own log, which may explain a corruption.
     const unlock = await acquireDirectoryLock(this.#log, this.path);
     await unlock();
-  }
-
-  async quarantineData(): Promise<void> {
-    await this.#assertUnlocked();
     this.files.close();
     const names = ((await listDirectory(this.path)) ?? []).filter(movesWithData);
     const before = (await listDirectory(this.#lostDirectory)) ?? [];

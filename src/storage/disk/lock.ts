@@ -1,8 +1,4 @@
-/**
- * Takes the lock of a data directory without writing to the directory. Opening its LevelDB database would
- * lock the file LOCK, but would also write other files. So this module opens an empty database in a temporary
- * directory instead, where LOCK is a symlink to the real lock file.
- */
+/** Checks and takes the lock of a data directory, which is the file LOCK of its LevelDB database. */
 import { constants, fstatSync } from 'node:fs';
 import { access, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,7 +9,7 @@ import { errorCodeOf, messageOf } from '../../wire/thrown.ts';
 import { directoryLockedError, unusableDirectoryError } from '../contract/errors.ts';
 import { toUnusableDirectoryError } from '../directory/directory-inspection.ts';
 import { isUnsupported } from './file-engine.ts';
-import { openLevelEngine } from './level-engine.ts';
+import { openLevelEngine, probeLock } from './level-engine.ts';
 
 const LOCK_FILE = 'LOCK';
 /** Errors that show that no node uses the directory: the lock file is missing, or the disk is read-only. */
@@ -24,6 +20,9 @@ const PERMISSION_CODES: ReadonlySet<string | undefined> = new Set(['EACCES', 'EP
  * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node
  * uses the directory. `log` is the directory of its LevelDB database. `scratch` is a directory for temporary
  * files, and defaults to the system's temporary directory.
+ *
+ * Opening the database would take the lock too, but would write to its files. So this function opens an empty
+ * database in `scratch` instead, where LOCK is a symlink to the real lock file.
  */
 export async function acquireDirectoryLock(log: string, scratch?: string): Promise<() => Promise<void>> {
   const lock = path.join(log, LOCK_FILE);
@@ -92,10 +91,26 @@ async function lockViaSymlink(scratch: string, lock: string): Promise<() => Prom
 }
 
 /**
+ * Rejects with DATA_LOCKED while any process, including this one, uses the database in the directory `log`.
+ * If that database exists, it has a lock file afterward.
+ */
+export async function assertUnlocked(log: string): Promise<void> {
+  if (await isLockedByThisProcess(log)) throw directoryLockedError(path.dirname(log));
+  try {
+    // The probe writes files, so it must not touch a directory without a database.
+    await access(path.join(log, 'CURRENT'));
+  } catch (error) {
+    if (NOT_IN_USE_CODES.has(errorCodeOf(error))) return;
+    throw error;
+  }
+  await probeLock(log);
+}
+
+/**
  * Returns whether any thread of this process has the log's lock file open. Trying the lock cannot tell:
  * closing the descriptor of a failed attempt would release the holder's lock (fcntl(2)).
  */
-export async function isLockedByThisProcess(log: string): Promise<boolean> {
+async function isLockedByThisProcess(log: string): Promise<boolean> {
   const lock = await stat(path.join(log, LOCK_FILE), { bigint: true }).catch(() => null);
   if (lock === null) return false;
   const descriptors = await readdir('/dev/fd').catch(() => []);
