@@ -13,7 +13,7 @@ interface CauseInfo {
   /**
    * Set if `quorate status --check` fails with this finding: the cluster is degraded, or would be degraded
    * after a restart, so an operator must not take down a node.
-   * Other findings, such as a slow disk, must not block the restart that may fix them.
+   * Other findings, such as a slow disk or memory pressure, must not block the restart that may fix them.
    */
   readonly check?: 'fails' | 'fails if the node responds';
   /**
@@ -84,7 +84,6 @@ const TABLE = {
   },
   'memory-full': {
     level: 'critical',
-    check: 'fails',
     meaning: 'Too many nodes are under memory pressure: writes that grow the store are rejected.',
   },
   importing: {
@@ -130,7 +129,7 @@ const TABLE = {
   'node-unresponsive': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node accepts connections but does not respond: the process is paused or hung.',
+    meaning: 'A node does not respond: the process is paused or hung, or the network drops its packets.',
   },
   'node-isolated': {
     level: 'warning',
@@ -183,11 +182,7 @@ const TABLE = {
   },
   'placement-pending': { level: 'warning', meaning: 'The current voters do not match the placement policy.' },
   'disk-low': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
-  'memory-pressure': {
-    level: 'warning',
-    check: 'fails',
-    meaning: 'A node is under memory pressure.',
-  },
+  'memory-pressure': { level: 'warning', meaning: 'A node is under memory pressure.' },
   'disk-corrupt': {
     level: 'warning',
     check: 'fails',

@@ -3,7 +3,14 @@
  */
 
 import { isConnectedTo, type MemberStatus, type NodeStatus } from '../admin/status.ts';
-import { type ClusterReport, currentMembers, currentVoters, type NodeReport, statusesOf } from './report.ts';
+import {
+  type ClusterReport,
+  currentMembers,
+  currentVoters,
+  NO_RESPONSE,
+  type NodeReport,
+  statusesOf,
+} from './report.ts';
 
 /** A voter or replica that responded to the status request. */
 export interface RespondingNode extends NodeReport {
@@ -52,7 +59,12 @@ export function toHealthCheckInput(report: ClusterReport): HealthCheckInput {
   });
   const absent = unreachable.filter(({ id }) => !replicas.includes(id));
   // A follower still names its leader for a moment after it has lost the connection to it.
-  const outOfReach = absent.filter(({ linkedBy }) => linkedBy.length > 0);
+  // A connected leader that is silent even through its peers may be losing only its large packets.
+  const outOfReach = absent.filter(({ id, error, linkedBy }) =>
+    error === NO_RESPONSE
+      ? statusesOf(report.nodes).some((status) => isConnectedTo(status, id))
+      : linkedBy.length > 0,
+  );
   const followed = statusesOf(report.nodes).find(
     ({ term, leader }) => term === report.term && outOfReach.some(({ id }) => id === leader),
   );

@@ -93,6 +93,10 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
     const what = `${id} is not reachable from this client${at} (${error}), but was ${id === facts.leader ? 'the leader and ' : ''}connected to ${linkedBy.join(', ')} within the last few seconds`;
     return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
+  if (id === facts.leader) {
+    const what = `${id} is not responding${at} or through its peers, but they still follow it as the leader. Either it has just failed, or only its small packets arrive: if this persists, check the MTU of its network`;
+    return { cause: 'node-unresponsive', nodes, what, command: null };
+  }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that
   // runs.
   const rejecting = facts.responding.find(({ status }) =>

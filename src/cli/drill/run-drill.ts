@@ -12,7 +12,7 @@ import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { unhealthyReason } from '../../health/diagnose.ts';
+import { diagnose, joinFindings, unhealthyReason } from '../../health/diagnose.ts';
 import { type ClusterReport, currentVoters, type NodeReport } from '../../health/report.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
@@ -179,7 +179,10 @@ const MIN_VOTERS = 3;
 export function drillRejectionReason(report: ClusterReport): string | null {
   const { leader } = report;
   const nodes = currentVoters(report);
-  const problem = unhealthyReason(report);
+  const { findings, failedChecks } = diagnose(report);
+  // Memory pressure permits the restart that relieves it, but a drill's writes could be rejected.
+  const lowMemory = findings.filter(({ cause }) => cause === 'memory-full' || cause === 'memory-pressure');
+  const problem = joinFindings([...failedChecks, ...lowMemory]);
   if (problem !== null) return problem;
   if (nodes.length < MIN_VOTERS) return `a ${nodes.length}-node cluster cannot tolerate a node failure`;
   const committed = nodes.find(({ id }) => id === leader)?.status?.commitIndex ?? 0;

@@ -8,6 +8,7 @@ import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Database, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from '../cli/cli-process.ts';
 
 const HEAP_MIB = 96;
 /** Keys are always in the heap, and values are not. */
@@ -76,4 +77,28 @@ test('a follower whose keys nearly fill its heap catches up from a snapshot of a
     if (installs) expect(away.log.some((line) => line.includes('installed a snapshot'))).toBe(true);
     await away.kill9();
   }
+});
+
+test('a cluster whose memory is full passes the checks of a rolling restart, and each node restarts', {
+  timeout: 240_000,
+}, async () => {
+  await using cluster = await startCluster({ env: OPTIONS.env });
+  const db = await cluster.connect();
+  const keys = await fill(db, 0, Number.POSITIVE_INFINITY);
+  const run = (...args: string[]) =>
+    quorate([...args, '--endpoints', cluster.nodes.map(({ client }) => client).join()]);
+  const check = (...args: string[]) =>
+    waitFor('a passing check', async () =>
+      (await run('status', '--check', ...args)).code === 0 ? true : undefined,
+    );
+  await check();
+  expect((await run('doctor')).out).toContain('memory pressure');
+
+  for (const node of cluster.nodes) {
+    await check('--without', node.id);
+    await node.stop();
+    await node.start();
+    await check();
+  }
+  expect(await db.count({ prefix: '' })).toBeGreaterThanOrEqual(keys);
 });

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 
 import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
-import { diagnose } from '../../../src/health/diagnose.ts';
+import { diagnose, unhealthyReason } from '../../../src/health/diagnose.ts';
 import {
   FINDING_CAUSES,
   type Finding,
@@ -10,6 +11,7 @@ import {
   needsAction,
   sortBySeverity,
 } from '../../../src/health/finding-causes.ts';
+import { unhealthyReasonWithout } from '../../../src/health/remaining-voters.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
 import { NO_RESPONSE } from '../../../src/health/report.ts';
 import {
@@ -683,4 +685,23 @@ test('findings are sorted in the order of the CAUSES table, with the alarms firs
   const findings = causes.map((cause) => ({ cause, nodes: [], what: '', command: '' }));
   expect(sortBySeverity(findings.toReversed())).toEqual(findings);
   expect(findings.map(needsAction).lastIndexOf(true)).toBeLessThan(findings.map(needsAction).indexOf(false));
+});
+
+test.each([
+  ['one node', { n2: FILLED }],
+  ['all nodes', all({ ...FILLED, lowMemoryMembers: IDS, rejectsGrowth: true })],
+])('memory pressure on %s permits a restart, but no drill', (_, changes) => {
+  const report = clusterOf(changes);
+  expect(unhealthyReason(report)).toBeNull();
+  expect(unhealthyReasonWithout(report, ['n3'])).toBeNull();
+  expect(drillRejectionReason(report)).toContain('memory pressure');
+});
+
+test('a leader that only its followers hear is reported as unresponsive, and fails the checks', () => {
+  const direct = clusterOf({ n1: NO_RESPONSE });
+  const nodes = direct.nodes.map((node) => ({ ...node, hasRelayFailed: node.id === 'n1' }));
+  const report = { ...direct, nodes };
+  expect(examine(report).map(({ cause }) => cause)).toEqual(['quorum-at-risk', 'node-unresponsive']);
+  expect(unhealthyReason(report)).toContain('MTU');
+  expect(unhealthyReasonWithout(report, ['n3'])).toContain('MTU');
 });
