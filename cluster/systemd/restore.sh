@@ -63,10 +63,11 @@ read -r answer || true
 
 for member in $members; do
   echo "copying the data of ${member%%=*}"
+  # The directory itself stays private to root, so that the service user cannot plant links before the move.
   # sh ignores a failure on the left of a pipe, and tar writes a valid archive even if it cannot read a file.
   { tar -cf - -C "$work/nodes/${member%%=*}" . && touch "$work/${member%%=*}.sent"; } |
     on "$member" 'rm -rf "$data.restored"; mkdir -m 700 "$data.restored"
-      tar -xmof - -C "$data.restored"; chown -R quorate: "$data.restored"'
+      tar -xmof - -C "$data.restored"; chmod 700 "$data.restored"; chown -R quorate: "$data.restored"/*'
   [ -e "$work/${member%%=*}.sent" ] || fail "the copy for ${member%%=*} is incomplete"
 done
 

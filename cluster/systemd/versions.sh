@@ -8,6 +8,7 @@ umask 022
 VERSIONS=/opt/quorate
 SETTINGS=/etc/quorate/node.json
 SCRIPT=cluster/systemd/versions.sh
+MAX_IDENTITY_BYTES=1048576
 SYSTEMD_PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USAGE="usage: versions.sh add <ARCHIVE      unpacks and checks a server archive, and prints its version
        versions.sh use VERSION       selects the version that the services run from their next start
@@ -24,9 +25,10 @@ has_node() {
 }
 
 # Runs a command with the Node.js that systemd finds. The jobs need only the permissions that every user has.
+# The command does not inherit this script's lock.
 as_service() {
   if has_node; then user=quorate; else user=nobody; fi
-  setpriv --reuid="$user" --regid="$(id -g "$user")" --init-groups env -i PATH="$SYSTEMD_PATH" "$@"
+  setpriv --reuid="$user" --regid="$(id -g "$user")" --init-groups env -i PATH="$SYSTEMD_PATH" "$@" 9<&-
 }
 
 # check DIRECTORY: fails unless the version in the directory can run on this host.
@@ -51,7 +53,10 @@ check_data_format() {
   has_node && systemctl is-active --quiet quorate || return 0
   identity=$(node -p 'require(process.argv[1]).data' "$SETTINGS")/quorate.identity
   [ -e "$identity" ] || return 0
-  cp "$identity" "$work"
+  # The service user could replace the file with a pipe, or with a link to a private or endless file.
+  (umask 077 && as_service timeout 10 head --bytes=$MAX_IDENTITY_BYTES "$identity" >"$work/quorate.identity") &&
+    [ "$(wc --bytes <"$work/quorate.identity")" -lt $MAX_IDENTITY_BYTES ] ||
+    fail "$identity is too large, or the user quorate cannot read it. Check who replaced it. Nothing was changed"
   case $("$version/bin/quorate" inspect identity "$work" 2>&1) in
     *FORMAT_UNSUPPORTED*)
       fail "version $version cannot read this node's data format. Nothing was changed. See $VERSIONS/current/docs/operate/upgrades.md" ;;

@@ -91,6 +91,25 @@ test('a full disk, or settings that the service user cannot read, prevent the up
   await site.on(N3, 'chmod g+r /etc/quorate/node.json');
 });
 
+test.each(['ln -s /etc/quorate/private', 'ln -s /dev/zero', 'mkfifo'])(
+  'an identity file that was replaced with `%s` prevents the selection of a version',
+  async (replace) => {
+    const identity = '/var/lib/quorate/quorate.identity';
+    // The node is paused, because it would exit if it noticed the replacement.
+    await site.on(
+      N3,
+      `systemctl kill --signal STOP quorate; install --mode=600 ${identity} /etc/quorate/private`,
+    );
+    await site.on(N3, `mv ${identity} ${identity}.good; ${replace} ${identity}`);
+    try {
+      await expect(site.on(N3, `${VERSIONS} use ${OLD}`)).rejects.toThrow('Check who replaced it');
+    } finally {
+      await site.on(N3, `mv ${identity}.good ${identity}; systemctl kill --signal CONT quorate`);
+    }
+    await expectOnlyOldVersion();
+  },
+);
+
 test('no call fails while two nodes are upgraded and rolled back, and then all are upgraded', async () => {
   await site.on(N1, 'echo "# edited" >>/etc/systemd/system/quorate.service');
   const load = site.type('node --input-type=module', LOAD);
