@@ -14,7 +14,7 @@ import { codeBelow } from '../process/cli/operations/page.ts';
 import { linesOf } from '../support/engine/command.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { OBJECT_STORAGE, provideFromConda } from '../support/programs/conda-programs.mjs';
-import { createBucketScript } from '../support/programs/object-storage.ts';
+import { createBucketScript, createKeyScript } from '../support/programs/object-storage.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
 const JOBS = '10.0.0.9';
@@ -148,6 +148,28 @@ test('the bucket and the stored keys restore a point in time after all hosts are
 
   await site.type(installationSteps(7) + stepsOf('Upload with systemd'));
   expect(new Set((await site.type(download)).match(/\b[0-9a-f]{32}\b/gu)).size, 'clusters').toBe(2);
+});
+
+test('earlier versions replace overwritten and deleted objects, and later uploads are downloaded too', async () => {
+  const download = (steps: string): Promise<string> =>
+    site.type(`set +e; { ${steps} } >&2; cd "\${backups:?incomplete}" && sha256sum *`);
+  await closeLogAndUpload();
+  const objects = linesOf(await site.on(STORAGE, 'mc find s3/quorate-backups/prod/'));
+  const timeBeforeAttack = new Date().toISOString();
+  await site.on(JOBS, 'systemctl start quorate-backup');
+  await putAndArchive('later');
+  await closeLogAndUpload();
+  const intact = await download(stepsOf('Download the backups'));
+  expect(linesOf(intact).length).toBeGreaterThan(objects.length);
+
+  await site.on(STORAGE, `head --bytes 999 /dev/zero >junk; mc cp junk ${objects[0]}; mc rm ${objects[1]}`);
+  await expect(download(stepsOf('Download the backups'))).rejects.toThrow('incomplete');
+
+  const permissions = ['s3:ListBucket', 's3:GetObject', 's3:ListBucketVersions', 's3:GetObjectVersion'];
+  await site.on(STORAGE, createKeyScript('RESTORE_KEY', permissions));
+  await site.type('sed --in-place s/ACCESS_KEY/RESTORE_KEY/ rclone.conf');
+  const steps = stepsOf('Download earlier versions').replace(/(?<=--s3-version-at )\S+/u, timeBeforeAttack);
+  expect(await download(steps)).toBe(intact);
 });
 
 function stepsOf(heading: string): string {

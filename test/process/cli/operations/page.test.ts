@@ -33,7 +33,7 @@ const PAGES = [
 /** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
 const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 /** test/deploy/offsite-backup.test.ts and the chart test run the blocks below these headings. */
-const OFF_SITE = /^(?:Configure the bucket|Upload (?:with|on) |Download the backups|Rebuild the site )/u;
+const OFF_SITE = /^(?:Configure the bucket|Upload (?:with|on) |Download |Rebuild the site )/u;
 const TEN_LINES = 'Try it in ten lines';
 /** This is not routine: like every restore, it stops all nodes. */
 const RESTORE_PREVIOUS = 'Restore the previous version';
