@@ -56,6 +56,29 @@ jobs:
       # The tests have downloaded etcd. Their own run of the fuzzer is short, and always has the same seed.
       - run: node scripts/campaigns/etcd-fuzz.mjs --calls 20000 --seed "$QUORATE_SEED"
 
+  fault-matrix:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        cluster: [processes, containers]
+    # The job `full` explains these settings.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --cgroupns=host
+      volumes:
+        - /var/lib/quorate-docker
+        - /var/tmp
+    env:
+      DOCKER_HOST: unix:///run/no-engine.sock
+      QUORATE_CLUSTER: ${{ matrix.cluster }}
+    steps:
+      - uses: actions/checkout@v7
+      - run: git config --system --add safe.directory '*'
+      - run: npm ci --ignore-scripts
+      - run: node test/support/engine/run.mjs npm run matrix
+
   model-checker:
     runs-on: ubuntu-latest
     timeout-minutes: 60

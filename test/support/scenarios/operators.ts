@@ -39,14 +39,14 @@ export const directoryTwice: Scenario = {
 export const nodeTwice: Scenario = {
   row: 46,
   name: 'the same node on two machines: a copy of its directory, started beside it',
-  guarantee: 'the others report it, and no acknowledged write is lost',
+  guarantee: 'the copy exits with MEMBER_RUNNING, the original continues, and no acknowledged write is lost',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 30,
   async run(context) {
     const cluster = processesOf(context);
     // The node with the smallest id connects to the others, so both it and its copy will do that.
-    const [original, ...others] = cluster.nodes;
+    const [original] = cluster.nodes;
     if (original === undefined) throw new Error('there are nodes');
     const dir = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
     try {
@@ -54,9 +54,9 @@ export const nodeTwice: Scenario = {
       await cp(cluster.node(original.id).dataDir, dir, { recursive: true });
       await cluster.restart(original);
       const copy = await cluster.backend.launchBeside(original, { data: dir });
-      await waitForLogLine(cluster, others, 'WRONG_NODE');
-      context.prove('a copy ran', () => copy.log.length > 1);
-      if (copy.alive) await copy.kill9();
+      await waitFor('the exit of the copy', () => (copy.alive ? undefined : true));
+      context.prove('it said MEMBER_RUNNING', () => copy.log.some((line) => line.includes('MEMBER_RUNNING')));
+      if (!original.alive) context.addViolation('the original exited');
       await context.timeToService(context.now);
     } finally {
       await rm(dir, { recursive: true });
