@@ -87,20 +87,29 @@ const FAULTS: readonly Fault[] = [
 beforeAll(async () => {
   store = await Store.start(network(), { kind: KIND, nodes: 3 });
   plane = await ControlPlane.plan(network());
+});
+
+/**
+ * Kubernetes rebuilds its caches if "no leader" recurs 30 to 60 s after the first one. Each trial therefore
+ * needs an API server that has not seen the previous fault.
+ */
+async function restartControlPlane(): Promise<void> {
+  await plane.stop();
   await plane.startApiServer(store, { 'etcd-compaction-interval': COMPACTION_INTERVAL });
   await plane.startControllers();
   // From now on the revisions at which the quiet watches began are compacted.
   const { metadata } = await plane.api.get('/api/v1/configmaps');
   await waitFor('a compaction', () => isCompacted(Number(metadata.resourceVersion)), 90_000);
-});
+}
 
 for (const { name, inflict, maxFailures } of FAULTS) {
   testOverTrials(
     `the leader is ${name}: no event is lost, no cache is rebuilt, and no controller loses its lease`,
-    { timeout: 180_000 },
+    { timeout: 360_000 },
     async (bound) => {
+      await restartControlPlane();
+      const leasesBefore = await renewedLeases();
       const cachesBefore = await plane.api.metric(CACHES_BUILT);
-      const leasesBefore = await plane.leases();
       await using load = await ApiLoad.start(plane.api);
       await load.progress(100);
 

@@ -102,6 +102,13 @@ export class ControlPlane {
     await this.#apiServer.stop();
   }
 
+  /** Stops the controllers and the API server, if they run. */
+  async stop(): Promise<void> {
+    for (const process of [...this.#controllers, this.#apiServer]) {
+      if (process.alive) await process.stop();
+    }
+  }
+
   /** Resolves when the controllers hold their leases, and have begun to work. */
   async startControllers(): Promise<void> {
     const network = this.#network;
