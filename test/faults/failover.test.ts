@@ -1,15 +1,22 @@
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { runs } from '../support/runs.ts';
 import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.mjs';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The number of failovers in each trial. */
-const FAILOVERS = runs(3);
+const FAILOVERS = 3;
 const MAX_KILL_MS = 1_000;
 const MAX_STOP_MS = 200;
+
+test('after the leader is killed, writes resume and earlier writes remain', async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const db = await cluster.connect();
+  await db.put('before', 'x');
+  await killLeaderTrial(cluster, db);
+  expect((await db.get('before'))?.text()).toBe('x');
+});
 
 testOverTrials('after the leader is killed, a write is acknowledged within a second', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 3 });
@@ -24,7 +31,7 @@ testOverTrials('after the leader is killed, a write is acknowledged within a sec
 
 testOverTrials(
   'a graceful stop of the leader causes no client errors and interrupts writes for less than 200 ms',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
     const db = await cluster.connect();

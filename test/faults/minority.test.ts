@@ -23,8 +23,7 @@ testOverTrials(
     const [first, second, ...rest] = await cluster.followers();
     if (first === undefined || second === undefined) throw new Error('five nodes have four followers');
     await killAll([...rest, await cluster.leader()]);
-    await expectNoDecision(bound, cluster, [first, second]);
-    await expectRecovery(cluster, db);
+    await expectRecovery(cluster, db, await expectNoDecision(bound, cluster, [first, second]));
   },
 );
 
@@ -38,8 +37,7 @@ testOverTrials('a leader with only one follower of four stops committing', {}, a
   const [last, ...rest] = await cluster.followers();
   if (last === undefined) throw new Error('five nodes have four followers');
   await killAll(rest);
-  await expectNoDecision(bound, cluster, [leader, last]);
-  await expectRecovery(cluster, db);
+  await expectRecovery(cluster, db, await expectNoDecision(bound, cluster, [leader, last]));
 });
 
 async function killAll(nodes: readonly LocalNode[]): Promise<void> {
@@ -47,18 +45,24 @@ async function killAll(nodes: readonly LocalNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill9()));
 }
 
+/** Returns the keys whose writes were reported as not applied. */
 async function expectNoDecision(
   bound: Bound,
   cluster: Cluster,
   [first, second]: readonly [LocalNode, LocalNode],
-): Promise<void> {
+): Promise<readonly string[]> {
+  const notApplied: string[] = [];
+  const put = async (db: Database, key: string): Promise<void> => {
+    const { outcome } = await expectNoQuorum(bound, `${key}: put`, () => db.put(key, 'two', DEADLINE));
+    if (outcome === 'not-applied') notApplied.push(key);
+  };
   // The first write is sent alone, right after the majority was lost.
   const atFirst = await cluster.connect({ only: [first] });
-  await expectNoQuorum(bound, `${first.id}: put`, () => atFirst.put('during', 'two', DEADLINE));
+  await put(atFirst, first.id);
   const atSecond = await cluster.connect({ only: [second] });
   await Promise.all([
     expectNoQuorum(bound, `${first.id}: get`, () => atFirst.get('before', DEADLINE)),
-    expectNoQuorum(bound, `${second.id}: put`, () => atSecond.put('during', 'two', DEADLINE)),
+    put(atSecond, second.id),
     expectNoQuorum(bound, `${second.id}: get`, () => atSecond.get('before', DEADLINE)),
   ]);
   for (const db of [atFirst, atSecond]) {
@@ -66,9 +70,14 @@ async function expectNoDecision(
     expect(local.level).toBe('local');
     expect(local.entry?.text()).toBe('one');
   }
+  return notApplied;
 }
 
-async function expectNoQuorum(bound: Bound, what: string, call: () => Promise<unknown>): Promise<void> {
+async function expectNoQuorum(
+  bound: Bound,
+  what: string,
+  call: () => Promise<unknown>,
+): Promise<QuorateError> {
   const { error, elapsedMs } = await rejection(call);
   report(`${what} ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
   // If the machine stalls, the deadline passes before the client has heard the reason.
@@ -76,15 +85,17 @@ async function expectNoQuorum(bound: Bound, what: string, call: () => Promise<un
   bound(() => expect(error.code, what).toBe('NO_QUORUM'));
   expect(error.retryable, what).toBe(true);
   bound(() => expect(elapsedMs, what).toBeLessThan(DEADLINE.timeoutMs + SLACK_MS));
+  return error;
 }
 
-/** After the quorum is restored, the old data exists and writes succeed. */
-async function expectRecovery(cluster: Cluster, db: Database): Promise<void> {
+/** After the quorum is restored, the old data exists, writes succeed, and rejected writes stay absent. */
+async function expectRecovery(cluster: Cluster, db: Database, notApplied: readonly string[]): Promise<void> {
   await cluster.startAll();
   await cluster.leader();
   expect((await db.get('before'))?.text()).toBe('one');
   await db.put('after', 'three');
   expect((await db.get('after'))?.text()).toBe('three');
+  for (const key of notApplied) expect(await db.get(key), key).toBeUndefined();
 }
 
 async function rejection(

@@ -5,7 +5,7 @@ export const FRESH_SEED =
   process.env['QUORATE_SEED'] === undefined ? null : Number(process.env['QUORATE_SEED']);
 
 /** True in `npm test`. */
-export const IS_SHORT = process.env['QUORATE_TESTS'] === 'short';
+const IS_SHORT = process.env['QUORATE_TESTS'] === 'short';
 
 /** Returns the number of cases to try: `full` in `npm run test:full`, and a quarter of it in `npm test`. */
 export function runs(full: number): number {

@@ -4,8 +4,8 @@
  * nothing.
  *
  * - An ordinary assertion (safety, progress) fails the test at once, in any trial. It is never tried again.
- * - `npm test` runs one trial, and only prints the bounds that it missed.
- * - Every other run repeats the trial. It passes as soon as more trials have met all their bounds than have
+ * - These tests have the tag `long`, because `npm test` must pass on a busy machine.
+ * - The test repeats the trial. It passes as soon as more trials have met all their bounds than have
  *   missed one, and fails at the fifth trial that misses one. That is at most nine trials.
  *
  * If each trial misses independently with the chance p, and q = 1 - p, the test passes after k misses with
@@ -26,7 +26,6 @@
 import { chai, type TestContext, type TestOptions, test } from 'vitest';
 
 import { report } from '../report.ts';
-import { IS_SHORT } from '../runs.ts';
 
 const MISSES_TO_FAIL = 5;
 const MAX_TRIALS = 2 * MISSES_TO_FAIL - 1;
@@ -38,20 +37,21 @@ const TRIAL_TIMEOUT_MS = 90_000;
  */
 export type Bound = (assertion: () => void) => void;
 
-/** Defines a test whose body is one trial. `options.timeout` is the time for one trial. */
+/** Defines a long test whose body is one trial. `options.timeout` is the time for one trial. */
 export function testOverTrials(
   title: string,
   options: Pick<TestOptions, 'tags' | 'timeout'>,
   trial: (bound: Bound, context: TestContext) => void | Promise<void>,
 ): void {
-  const timeout = (IS_SHORT ? 1 : MAX_TRIALS) * (options.timeout ?? TRIAL_TIMEOUT_MS);
-  test(title, { ...options, timeout }, async (context) => {
+  const timeout = MAX_TRIALS * (options.timeout ?? TRIAL_TIMEOUT_MS);
+  const tags = ['long', options.tags ?? []].flat();
+  test(title, { tags, timeout }, async (context) => {
     const run = async (): Promise<readonly string[]> => {
       const misses = await missesOf((bound) => trial(bound, context));
       for (const miss of misses) report(`a trial missed a bound: ${miss}`);
       return misses;
     };
-    await (IS_SHORT ? run() : evaluateTrials(run));
+    await evaluateTrials(run);
   });
 }
 

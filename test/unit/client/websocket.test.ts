@@ -140,28 +140,23 @@ test('if the leader hangs with open sockets, reads are served by other nodes bef
   expect(one.reads).toHaveLength(1);
 });
 
-testOverTrials(
-  'a call to a slow node times out, and the late response does not affect the next call',
-  {},
-  async (bound) => {
-    let late: (() => void) | undefined;
-    await using node = await ScriptedNode.start({
-      write: (message, to) => {
-        if (late === undefined) late = () => to.send(putResponse(message.id));
-        else to.send(putResponse(message.id, 5));
-      },
-    });
-    await using db = await connect(node.url, { sessions: false });
-    const startedAt = performance.now();
-    await expect(db.put('a', 'b', { timeoutMs: 100 })).rejects.toMatchObject({
-      code: 'TIMEOUT',
-      outcome: 'unknown',
-    });
-    bound(() => expect(performance.now() - startedAt).toBeLessThan(1_000));
-    late?.();
-    await expect(db.put('a', 'b')).resolves.toMatchObject({ revision: 5 });
-  },
-);
+test('a call to a slow node times out, and the late response does not affect the next call', async () => {
+  let late: (() => void) | undefined;
+  await using node = await ScriptedNode.start({
+    write: (message, to) => {
+      if (late === undefined) late = () => to.send(putResponse(message.id));
+      else to.send(putResponse(message.id, 5));
+    },
+  });
+  await using db = await connect(node.url, { sessions: false, timeoutMs: 60_000 });
+  // The client's timeout exceeds that of the test, so only the call's own can end it.
+  await expect(db.put('a', 'b', { timeoutMs: 100 })).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    outcome: 'unknown',
+  });
+  late?.();
+  await expect(db.put('a', 'b')).resolves.toMatchObject({ revision: 5 });
+});
 
 test.each([
   ['bytes that are no MessagePack', Uint8Array.of(0xc1)],

@@ -29,7 +29,9 @@ describe('a data directory with snapshots', () => {
 
     const { snapshots } = (await openLogIn(dir)).directory;
     expect(snapshots.manifests).toEqual([manifest]);
-    expect(Buffer.compare((await readSnapshot(snapshots, manifest.id, 3)) ?? content, content)).toBe(0);
+    const stored =
+      (await readSnapshot(snapshots, manifest.id, 3)) ?? expect.unreachable('the snapshot is missing');
+    expect(Buffer.compare(stored, content)).toBe(0);
     await snapshots.deleteAllExcept(new Set());
     expect(await readdir(path.join(dir, 'snapshots'))).toEqual([]);
   });

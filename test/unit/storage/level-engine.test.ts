@@ -1,9 +1,11 @@
 import { mkdir, readdir, rm, truncate } from 'node:fs/promises';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { Level } from 'level';
+import { describe, expect, it, vi } from 'vitest';
 
 import { type LevelEngine, openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
-import { rejection, temporaryDirectory } from './fixtures.ts';
+import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
+import { append, commands, nodeId, writeToLog } from './log-calls.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -58,4 +60,17 @@ it('a write to a closed LevelDB database fails, and does not crash the process',
     engine.write({ deletes: [], puts: [{ key: bytes('k'), value: bytes('v') }] }, resolve);
   });
   expect(error).toMatchObject({ code: 'LEVEL_DATABASE_NOT_OPEN' });
+});
+
+it.each([
+  ['entries', append(commands(4, 5, 1))],
+  ['only a term', append([], { hardState: { term: 2, votedFor: null } })],
+  ['only a vote', append([], { hardState: { term: 2, votedFor: nodeId('n3') } })],
+  ['a truncation', append(commands(2, 2, 2), { truncateFrom: 2 })],
+])('a log write with %s is synced', async (_, write) => {
+  const { log } = await openLogIn(await temporaryDirectory());
+  await writeToLog(log, append(commands(1, 3, 1), { seq: write.seq - 1 }));
+  const batch = vi.spyOn(Level.prototype, 'batch');
+  await writeToLog(log, write);
+  expect(batch).toHaveBeenCalledExactlyOnceWith(expect.any(Array), { sync: true });
 });

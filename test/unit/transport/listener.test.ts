@@ -417,7 +417,7 @@ test('endless headers close the connection, and others are served in the meantim
   expect(port.listener.stats()).toMatchObject({ silent: 0, invalidRequests: 2 });
 });
 
-testOverTrials('a slow body is accepted, and an interrupted one is answered with 408', {}, async (bound) => {
+test('a slow body is accepted, and an interrupted one is answered with 408', async () => {
   const bodyTimeoutMs = 1_000;
   await using port = await open({
     limits: { headersTimeoutMs: 100, bodyTimeoutMs },
@@ -428,15 +428,24 @@ testOverTrials('a slow body is accepted, and an interrupted one is answered with
       ),
   });
   const head = 'PUT / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 30\r\n\r\n';
-  const slow = await raw(port, head);
+  const sendSlowly = async (): Promise<string> => {
+    let sentAt = performance.now();
+    let longestPauseMs = 0;
+    const slow = await raw(port, head);
+    for (let sent = 0; sent < 30; sent += 1) {
+      await pause(bodyTimeoutMs / 20);
+      slow.write('x');
+      await drainSockets();
+      longestPauseMs = Math.max(longestPauseMs, performance.now() - sentAt);
+      sentAt = performance.now();
+    }
+    await until('the response', () => slow.said.includes('took') || slow.closed);
+    // If the host stalled, the body was interrupted, so its rejection proves nothing.
+    return slow.closed && longestPauseMs >= bodyTimeoutMs / 2 ? await sendSlowly() : slow.said;
+  };
   const stopped = await raw(port, `${head}1234`);
-  for (let sent = 0; sent < 30; sent += 1) {
-    await pause(bodyTimeoutMs / 20);
-    slow.write('x');
-  }
-  await until('both answers', () => (slow.said.includes('took') || slow.closed) && stopped.closed);
-  // A stall of the machine can exceed the limit too.
-  bound(() => expect(slow.said).toContain(`took ${'x'.repeat(30)}`));
+  expect(await sendSlowly()).toContain(`took ${'x'.repeat(30)}`);
+  await until('the interrupted request is closed', () => stopped.closed);
   expect(stopped.said).toContain('408');
 });
 
@@ -554,6 +563,22 @@ test('a connection without a first frame is closed after 5 s, and one with a fra
   await until('one left', () => port.listener.stats().webSockets === 1);
   expect(port.listener.stats().firstFrameTimeouts).toBe(1);
   speaking.terminate();
+});
+
+test('the response timeout disconnects a client with unread data, but not an idle one', async () => {
+  await using port = await open({ limits: { responseTimeoutMs: 1_000 }, clock: new ManualClock() });
+  // The idle client connects first, so its timeout passes first.
+  const idle = dial(port);
+  expect(await statusOf(idle)).toBe(101);
+  const deaf = dial(port);
+  expect(await statusOf(deaf)).toBe(101);
+  deaf.pause();
+  port.opened[1]?.send(Buffer.alloc(64 * 1024 * 1024));
+  await until('a client is disconnected', () => port.listener.stats().webSockets < 2);
+  await drainSockets();
+  expect(idle.readyState).toBe(WebSocket.OPEN);
+  for (const socket of [idle, deaf]) socket.terminate();
+  await until('both clients are disconnected', () => port.listener.stats().webSockets === 0);
 });
 
 testOverTrials(

@@ -169,13 +169,16 @@ describe('a frame with false sizes is rejected before memory is allocated for it
     ['nested lists of fifteen', nested('9f', 200_000)],
   ] as const;
   for (const [name, bomb] of bombs) {
-    testOverTrials(name, {}, (bound) => {
-      const before = process.memoryUsage();
+    testOverTrials(`${name}, within 100 ms of CPU time`, {}, (bound) => {
       const started = process.cpuUsage();
+      reasonFor(bomb);
+      bound(() => expect(process.cpuUsage(started).user).toBeLessThan(100_000));
+    });
+
+    it(name, () => {
+      const before = process.memoryUsage();
       expect(reasonFor(bomb)).toMatch(/^(?:more than \d+ elements|nested deeper than 272)$/u);
-      const spentMicros = process.cpuUsage(started).user;
       const after = process.memoryUsage();
-      bound(() => expect(spentMicros).toBeLessThan(100_000));
       expect(after.heapUsed + after.arrayBuffers - before.heapUsed - before.arrayBuffers).toBeLessThan(
         1024 * 1024,
       );

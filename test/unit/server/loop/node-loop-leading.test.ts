@@ -38,6 +38,25 @@ function putOf(id: number, size: number): ClientMessage {
 }
 
 describe('a leader', () => {
+  it('that loses quorum fails a write in its log as unknown, and a later one as not applied', () => {
+    const fixture = leader();
+    fixture.receiveFromClient(increment(1, 30_000), 600);
+    for (let now = 600; now <= 20_000; now += 50) fixture.settle(now);
+    fixture.receiveFromClient(increment(2), 20_000);
+    fixture.settle(20_000);
+    expect(fixture.responses()).toMatchObject([
+      { id: 1, code: 'NO_QUORUM', outcome: 'unknown' },
+      { id: 2, code: 'NO_QUORUM', outcome: 'not-applied' },
+    ]);
+  });
+
+  it('fails a write in its log as unknown when its deadline passes', () => {
+    const fixture = leader();
+    fixture.receiveFromClient(increment(1, 100), 600);
+    for (let now = 600; now <= 850; now += 50) fixture.settle(now);
+    expect(fixture.responses()).toMatchObject([{ id: 1, code: 'TIMEOUT', outcome: 'unknown' }]);
+  });
+
   it('stays the leader while the only messages from its follower are forwarded writes', () => {
     const fixture = leader();
     for (let now = 650; now <= 3_000; now += 50) {

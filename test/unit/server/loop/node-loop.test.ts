@@ -379,6 +379,39 @@ describe('a follower', () => {
     expect(fixture.responses()).toEqual([]);
   });
 
+  it('does not forward a write again if the leader failed it with an unknown outcome', () => {
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 10);
+    fixture.settle(10);
+    const results = [{ accepted: false, code: 'NO_QUORUM', message: '', outcome: 'unknown' }] as const;
+    fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results }, 11);
+    fixture.settle(11 + HEARTBEAT_MS);
+    expect(fixture.sent('forward')).toHaveLength(1);
+    expect(fixture.responses()).toMatchObject([{ id: 1, outcome: 'unknown' }]);
+  });
+
+  it('reports a write as unknown if its log position arrives after that entry was applied', () => {
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 10);
+    fixture.settle(10);
+    told(fixture, 20, 1, [noop(1, 1)], 1);
+    const results = [{ accepted: true, term: 1, index: 1, ordinal: 0 }] as const;
+    fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results }, 30);
+    fixture.settle(30);
+    expect(fixture.responses()).toMatchObject([{ id: 1, code: 'UNAVAILABLE', outcome: 'unknown' }]);
+  });
+
+  it('reports a forwarded write as unknown if its deadline passes before the leader responds', () => {
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1, 100), 10);
+    fixture.settle(10);
+    fixture.settle(250);
+    expect(fixture.responses()).toMatchObject([{ id: 1, code: 'TIMEOUT', outcome: 'unknown' }]);
+  });
+
   it('does not use processor time while a read waits for an unreachable leader', () => {
     const fixture = new LoopFixture(['n1', 'n2', 'n3']);
     fixture.becomeFollower(10);
