@@ -28,10 +28,12 @@ test('every call and stream that requires a leader fails without one, even an id
   await using cluster = await startCluster();
   const left = await cluster.leader();
   using connection = new EtcdConnection(left.client);
+  const observation = connection.open(rpcs.OBSERVE, REQUIRE_LEADER);
+  observation.send({ name: bytes('election') });
   const idle = [
     connection.open(rpcs.WATCH, REQUIRE_LEADER),
     connection.open(rpcs.KEEP_ALIVE, REQUIRE_LEADER),
-    connection.open(rpcs.OBSERVE, REQUIRE_LEADER),
+    observation,
   ];
   const asJson = { 'grpc-metadata-hasleader': 'true' };
   const emptied = await post(left, 'watch', '{"create_request":{"key":"YQ=="}}{"cancel_request":{}}', asJson);
