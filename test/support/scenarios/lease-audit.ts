@@ -15,8 +15,8 @@ import type { RecordingClient } from './recording-client.ts';
 import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
-/** A lease ends at most one failover and one second late (docs/reference/guarantees.md). */
 export const FAILOVER_MS: number = 2 * E_MS;
+/** Without a grace period, a lease expires at most one failover and one second late (LEASE-3). */
 export const MAX_LATENESS_MS: number = FAILOVER_MS + 1_000;
 const TTLS_MS = [300, 800, 1_500] as const;
 const MAX_RENEWALS = 5;
@@ -91,11 +91,11 @@ export class LeaseAudit {
   }
 
   /** Waits until all holders have seen their last lease end, and records the measurements. */
-  async end(minEnds: number): Promise<void> {
+  async end(minEnds: number, maxLatenessMs: number = MAX_LATENESS_MS): Promise<void> {
     this.#open = false;
     await Promise.all(this.#holding);
     this.#context.measure('leases that expired', this.#ends, { atLeast: minEnds });
-    this.#context.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATENESS_MS });
+    this.#context.measureMs('longest delay of an expiry', this.#latestMs, { atMost: maxLatenessMs });
   }
 
   async #hold(place: number): Promise<void> {

@@ -15,6 +15,12 @@ const EPSILON_MS = 150;
 const SLOWER_PERCENT = -33;
 const FASTER_PERCENT = 50;
 const DRIFT_MS = 6_000;
+/**
+ * The delay that a grace period adds when leaders restart (docs/reference/limits.md#grace-period): 60 ms for
+ * each of up to 25 clients, and 2 s for the reconnect of the client that uses only the restarted node.
+ */
+const GRACE_DELAY_MS = 25 * 60 + 2_000;
+const EXPIRY_GUARANTEE = `no lease expires early or more than ${MAX_LATENESS_MS} ms late, plus ${GRACE_DELAY_MS} ms for the grace period`;
 
 export const clockDrifts: Scenario = {
   row: 27,
@@ -42,7 +48,7 @@ export const clockDrifts: Scenario = {
 export const leasesAcrossFailover: Scenario = {
   row: 29,
   name: `kill -9 of the leader ${EPSILON_MS} ms before ${TOGETHER} leases end, ${KILLS} times, beside one that is kept alive`,
-  guarantee: 'no lease expires early or more than 2200 ms late; the one that is kept alive keeps its key',
+  guarantee: `${EXPIRY_GUARANTEE}; the one that is kept alive keeps its key`,
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 100,
@@ -62,7 +68,7 @@ export const leasesAcrossFailover: Scenario = {
       await Promise.all(ends);
       await context.cluster.restart(leader);
     }
-    await audit.end(KILLS * TOGETHER);
+    await audit.end(KILLS * TOGETHER, MAX_LATENESS_MS + GRACE_DELAY_MS);
     context.proveKills(KILLS);
     if (kept.lost.aborted) {
       context.addViolation(`the lease that was kept alive is lost: ${String(kept.lost.reason)}`);
@@ -78,7 +84,7 @@ export const leasesUnderAll: Scenario = {
   row: 64,
   // Guarantees: LEASE-1
   name: 'leases while leaders are killed, stopped for 1500 ms, and moved by an hour, in turns',
-  guarantee: 'no lease expires early or more than 2200 ms late, plus 1200 ms for each further failover',
+  guarantee: `${EXPIRY_GUARANTEE} and 1200 ms for each further failover`,
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
   minOperations: 200,
@@ -96,7 +102,7 @@ export const leasesUnderAll: Scenario = {
       await cluster.clockJump(await cluster.leader(), direction * HOUR_MS);
       await context.sleep(1_500);
     }
-    await audit.end(24);
+    await audit.end(24, MAX_LATENESS_MS + GRACE_DELAY_MS);
     context.proveKills(2);
     context.provePauses(2);
     context.proveFaults(2);

@@ -16,7 +16,9 @@ import { E_MS } from './scenario.ts';
 const EACH = 15;
 const BYTE_EVERY_MS = 500;
 /** 5 s, plus the interval at which Node checks for late headers. */
-const GONE_MS = 6_000;
+const MAX_HEADER_MS = 6_000;
+/** The 20 s of docs/internals/bounds.md, which Python's gRPC library needs, plus a margin. */
+const MAX_HANDSHAKE_MS = 21_000;
 
 interface Loris {
   readonly step: string;
@@ -39,8 +41,7 @@ const KINDS: readonly Loris[] = [
 export const lorises: Scenario = {
   row: 61,
   name: `${EACH * KINDS.length} slow lorises on each port of the leader, behind TLS: in TCP, in TLS and in the header of HTTP`,
-  guarantee:
-    'each is closed within 6000 ms of the first byte of its step, or of connecting if it is silent, and neither peers nor clients notice',
+  guarantee: `each is closed within ${MAX_HANDSHAKE_MS} ms if it does not complete the TLS handshake, or within ${MAX_HEADER_MS} ms of the first byte of its header; neither peers nor clients notice`,
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -50,14 +51,17 @@ export const lorises: Scenario = {
     const { leader } = await context.roles();
     const { addresses } = cluster.node(leader.id);
     const sinceMs = context.now;
-    const stays = [addresses.client, addresses.peer].flatMap((address) =>
-      KINDS.flatMap((kind) =>
+    const attack = async (kind: Loris): Promise<void> => {
+      const stays = [addresses.client, addresses.peer].flatMap((address) =>
         Array.from({ length: EACH }, async () => await stayOf(kind, address, leader.tls)),
-      ),
-    );
-    const staysMs = await Promise.all(stays);
-    context.prove('slow connections were open', () => Math.max(...staysMs) > E_MS);
-    context.measureMs('longest life of a slow connection', Math.max(...staysMs), { atMost: GONE_MS });
+      );
+      const longestMs = Math.max(...(await Promise.all(stays)));
+      context.prove(`slow connections were open in ${kind.step}`, () => longestMs > E_MS);
+      context.measureMs(`longest life of a connection that is slow in ${kind.step}`, longestMs, {
+        atMost: kind.isSecure ? MAX_HEADER_MS : MAX_HANDSHAKE_MS,
+      });
+    };
+    await Promise.all(KINDS.map(attack));
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
