@@ -4,7 +4,8 @@
  *   grant ─► put two keys with it ─► renew, renew, … ─► stop renewing ─► both keys are deleted together
  *
  *   not before    the lease's TTL after the last successful renewal was sent
- *   not after     the TTL, one failover and a second after the last renewal was answered
+ *   not after     the TTL, one failover and a second after the last renewal was answered, plus the delay of
+ *                 a grace period if the scenario allows one
  *
  * The puts are recorded, so that the checkers can derive from the log which keys must exist.
  */
