@@ -98,6 +98,7 @@ test('for every problem that prevents a node from joining, the printed command r
   const lost = cluster.nodes.filter((node) => node !== n1);
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
   for (const node of cluster.nodes) node.launch(argsOf(node));
+  await waitFor('all nodes to respond', () => Promise.all(cluster.nodes.map((node) => node.status())));
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
   const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);
