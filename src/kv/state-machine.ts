@@ -361,8 +361,8 @@ export class StateMachine {
   }
 
   /**
-   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in
-   * short steps. No log entry may be applied until the generator has finished.
+   * Like `query`, but for a query that may take long it returns a generator, which works in short steps.
+   * No log entry may be applied until the generator has finished.
    *
    * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than
    * the last entry. Of a lease, the result has only what `sender` may know.

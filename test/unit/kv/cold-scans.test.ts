@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import type { Query, Read } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { ALL, bytes, PAGE, put, SCAN, Store } from './store.ts';
@@ -7,6 +8,11 @@ import { ALL, bytes, PAGE, put, SCAN, Store } from './store.ts';
 const KEY_COUNT = 10;
 const LIMITS = { ...PAGE, maxPageDiskWaitUs: 8_000 };
 const SCAN_ALL = { ...SCAN, range: ALL };
+const GET_ALL: Read = { type: 'get', keys: Array.from({ length: KEY_COUNT }, (_, key) => bytes(`k${key}`)) };
+
+function txnOf(read: Read) {
+  return { type: 'txn', when: [], do: [read], otherwise: [] } as const;
+}
 
 /** Returns a store whose values are all on a disk that needs `readMs` for each. */
 function storeOnDisk(readMs: number): Store {
@@ -30,9 +36,29 @@ test.each([
 });
 
 test('a scan in a transaction returns the same page on a slow and on a fast disk', () => {
-  const txn = { type: 'txn', when: [], do: [SCAN_ALL], otherwise: [] } as const;
-  expect(storeOnDisk(3).response(txn)).toEqual(storeOnDisk(0).response(txn));
+  const txn = txnOf(SCAN_ALL);
+  expect(storeOnDisk(20).response(txn)).toEqual(storeOnDisk(0).response(txn));
   expect(storeOnDisk(3).machine.query(txn, LIMITS)).toEqual(storeOnDisk(0).machine.query(txn, LIMITS));
+});
+
+/** Runs a query as a node does, and returns its result and the number of steps that it took. */
+function runInSteps({ machine }: Store, query: Query) {
+  const work = machine.queryInSteps(query, LIMITS);
+  if (!('next' in work)) return { stepCount: 1, result: work };
+  for (let stepCount = 1; ; stepCount += 1) {
+    const { done, value } = work.next();
+    if (done === true) return { stepCount, result: value };
+  }
+}
+
+test.each([
+  { name: 'a get of many keys', query: GET_ALL },
+  { name: 'a get in a transaction', query: txnOf(GET_ALL) },
+  { name: 'a scan in a transaction', query: txnOf(SCAN_ALL) },
+])('$name yields between values only on a slow disk, and has the same result', ({ query }) => {
+  const fast = runInSteps(storeOnDisk(0.01), query);
+  expect(fast.stepCount).toBe(1);
+  expect(runInSteps(storeOnDisk(20), query)).toEqual({ stepCount: KEY_COUNT / 2, result: fast.result });
 });
 
 test.each([

@@ -1,5 +1,5 @@
 /**
- * Runs reads that may take long: transactions, which may compare many keys, and reads of earlier
+ * Runs reads that may take long: transactions, gets of many values on disk, and reads of earlier
  * revisions. A long read is spread over several event-loop turns. Only one runs at a time, and clients are
  * served round-robin. No entries are applied during a long read, so that it sees a single state. Linearizable
  * reads that need those entries wait too.
