@@ -203,6 +203,11 @@ export class StateMachine {
     return this.#state.meter.workUs;
   }
 
+  /** The part of `workUs` that was spent waiting for values on disk. */
+  get diskWaitUs(): number {
+    return this.#state.meter.diskWaitUs;
+  }
+
   /** What the applied entries have read and written. An entry adds the same figures on every node. */
   get appliedTally(): Readonly<WorkCounters> {
     return this.#state.unfinished.tally;

@@ -40,6 +40,11 @@ const FULL_STEP_US = 16;
  * less, which matters because reads and new writes wait while an entry is partly applied.
  */
 export const YIELD_THRESHOLD_US = 8_192;
+/**
+ * A page of a scan or of watch events ends after waiting this long for values on disk, because the node does
+ * nothing else meanwhile. On a network volume, that is about five values, and a full page took 400 ms.
+ */
+export const MAX_PAGE_DISK_WAIT_US = 8_000;
 /** The most that one read is charged for waiting, so that no principal pays for a pause of the process. */
 const MAX_DISK_WAIT_US = 20_000;
 /** What reading a record counts, in addition to its key and value. */

@@ -1,27 +1,15 @@
 import { expect, test } from 'vitest';
 
 import type { Query, Read } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { createStateMachine } from '../../../src/kv/index.ts';
-import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
-import { ALL, bytes, PAGE, put, SCAN, Store } from './store.ts';
+import { ALL, bytes, PAGE, SCAN, type Store } from './store.ts';
+import { KEY_COUNT, storeOnDisk } from './store-on-disk.ts';
 
-const KEY_COUNT = 10;
 const LIMITS = { ...PAGE, maxPageDiskWaitUs: 8_000 };
 const SCAN_ALL = { ...SCAN, range: ALL };
 const GET_ALL: Read = { type: 'get', keys: Array.from({ length: KEY_COUNT }, (_, key) => bytes(`k${key}`)) };
 
 function txnOf(read: Read) {
   return { type: 'txn', when: [], do: [read], otherwise: [] } as const;
-}
-
-/** Returns a store whose values are all on a disk that needs `readMs` for each. */
-function storeOnDisk(readMs: number): Store {
-  const cold = new MemoryBlocks();
-  const preciseNow = (): number => readMs * cold.readCount;
-  const memory = { keySeed: 0, blockBytes: 64, spill: { budgetBytes: 0, cold }, preciseNow };
-  const store = new Store(createStateMachine(undefined, memory));
-  for (let key = 0; key < KEY_COUNT; key += 1) store.run(put(`k${key}`, 'v'.repeat(100)));
-  return store;
 }
 
 test.each([

@@ -1,6 +1,7 @@
 /** Sends the results or errors of reads to clients. */
 import { invariant } from '../../../base/assert.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
+import { MAX_PAGE_DISK_WAIT_US } from '../../../kv/cost/meter.ts';
 import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -14,11 +15,6 @@ import type { ClientConnections } from './connections.ts';
  * response.
  */
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
-/**
- * No entry is applied while a page is read. A full page of values on disk took 400 ms on a network volume,
- * where this limit ends a page after about five values.
- */
-const MAX_PAGE_DISK_WAIT_US = 8_000;
 
 export function createReadResponses(
   clients: () => ClientConnections,

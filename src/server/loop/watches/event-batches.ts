@@ -3,6 +3,7 @@
  */
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import { MAX_PAGE_DISK_WAIT_US, type WorkMeter } from '../../../kv/cost/meter.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
 import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
 import { withRemainingMs } from '../../../ops/expiry.ts';
@@ -62,23 +63,34 @@ export interface RevisionChanges {
   readonly hasMore: boolean;
 }
 
+type DiskMeter = Pick<WorkMeter, 'diskWaitUs'>;
+
+/** Returns a function that tells whether the reads from now on have waited too long for the disk. */
+export function limitDiskWait(meter: DiskMeter): () => boolean {
+  const maxDiskWaitUs = meter.diskWaitUs + MAX_PAGE_DISK_WAIT_US;
+  return () => meter.diskWaitUs >= maxDiskWaitUs;
+}
+
 /**
  * Converts the changes of a revision lazily, in parts of about `batchBytes`. A part ends with the event that
- * reaches that size, so it may be larger.
+ * reaches that size, so it may be larger. It ends early if its values have to be read from a slow disk.
  */
 function* toEventBatches(
   { changes, hasMore }: RevisionChanges,
   previous: boolean,
   batchBytes: number,
   nowMs: number,
+  meter: DiskMeter,
 ): Generator<EventBatch> {
+  let hasWaitedTooLong = limitDiskWait(meter);
   let events: WireWatchEvent[] = [];
   let bytes = LIST_BYTES;
   let position = changes[0]?.position ?? 0;
   const revision = changes[0]?.revision ?? 0;
   for (const change of changes) {
-    if (bytes >= batchBytes) {
+    if (bytes >= batchBytes || hasWaitedTooLong()) {
       yield createBatch({ position, revision, more: true }, events, bytes);
+      hasWaitedTooLong = limitDiskWait(meter);
       events = [];
       bytes = LIST_BYTES;
       ({ position } = change);
@@ -99,26 +111,28 @@ function* toEventBatches(
  */
 export class EventBatchCache {
   readonly #nowMs: number;
+  readonly #meter: DiskMeter;
   #cachedBytes = 0;
   readonly #withPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
   readonly #withoutPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
 
   /** `nowMs` is the cluster time from which the remaining time of records is measured. */
-  constructor(nowMs: number) {
+  constructor(nowMs: number, meter: DiskMeter) {
     this.#nowMs = nowMs;
+    this.#meter = meter;
   }
 
   batchesOf(revisionChanges: RevisionChanges, previous: boolean, batchBytes: number): Iterable<EventBatch> {
     const { changes, hasMore } = revisionChanges;
     const [change] = changes;
     if (change === undefined || hasMore) {
-      return toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs);
+      return toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs, this.#meter);
     }
     const cache = previous ? this.#withPrevious : this.#withoutPrevious;
     const name = changes.length === 1 ? change.position : changes;
     const shared = cache.get(name);
     if (shared !== undefined) return shared;
-    const batches = toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs);
+    const batches = toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs, this.#meter);
     const first = batches.next();
     if (first.done === true) return [];
     if (first.value.more) return prepend(first.value, batches);

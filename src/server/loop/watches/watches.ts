@@ -25,7 +25,13 @@ import type { TimerQueue } from '../../scheduling/timer-queue.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import * as costs from './costs.ts';
-import { type EventBatch, EventBatchCache, type RevisionChanges, toWatchMessage } from './event-batches.ts';
+import {
+  type EventBatch,
+  EventBatchCache,
+  limitDiskWait,
+  type RevisionChanges,
+  toWatchMessage,
+} from './event-batches.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { isSingleKey } from './range-index.ts';
 import { checkImport, checkNewWatch, compactedRejection, type OpenWatchRequest } from './rejections.ts';
@@ -369,7 +375,7 @@ export class Watches {
   }
 
   *#sendRevision({ changes, hasMore }: RevisionChanges): Generator<Micros, void> {
-    const cache = new EventBatchCache(this.#clusterTimeMs);
+    const cache = new EventBatchCache(this.#clusterTimeMs, this.#machine);
     let recipients: WatchRecipients | null = null;
     for (const [group, matching] of this.#groups.matchChanges(changes)) {
       // A revision changes each key at most once, so even a partly read revision is complete for a single-key
@@ -407,14 +413,18 @@ export class Watches {
       return costUs;
     }
     const groups = groupByConnection(watches);
+    const hasWaitedTooLong = limitDiskWait(this.#machine);
     for (const batch of cache.batchesOf(
       { changes, hasMore: !isWhole },
       previous,
       this.#limits.maxPageBytes,
     )) {
+      // On a slow disk, the watches read the rest of the revision from history, in later turns.
+      const isTooSlow = batch.position !== changes[0]?.position && hasWaitedTooLong();
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached = this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
+        const isReached =
+          !isTooSlow && this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
         const receivers: ServerWatch[] = [];
         for (const watch of all) {
           // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this
@@ -473,7 +483,7 @@ export class Watches {
     ) {
       return 'nextTurn';
     }
-    this.#history ??= new EventBatchCache(this.#clusterTimeMs);
+    this.#history ??= new EventBatchCache(this.#clusterTimeMs, this.#machine);
     this.#deps.scheduler.catchUp.charge(
       watch.principal,
       costs.CHUNK_COST_US + this.#sendHistory(watch, this.#history),
@@ -520,10 +530,12 @@ export class Watches {
     cache: EventBatchCache,
   ): { readonly bytes: number; readonly next: number | null } {
     const canReceive = (): boolean => this.#canReceive(watch) && this.#hasSendBudget(watch.connection);
+    const hasWaitedTooLong = limitDiskWait(this.#machine);
     let bytes = 0;
     for (const revisionChanges of revisions) {
       for (const batch of cache.batchesOf(revisionChanges, watch.group.previous, this.#limits.maxPageBytes)) {
-        if (!canReceive() || bytes >= costs.MAX_CHUNK_BYTES) return { bytes, next: batch.position };
+        const isFull = bytes >= costs.MAX_CHUNK_BYTES || (bytes > 0 && hasWaitedTooLong());
+        if (!canReceive() || isFull) return { bytes, next: batch.position };
         bytes += this.#send(watch.connection, [watch], batch);
       }
     }

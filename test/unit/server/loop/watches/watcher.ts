@@ -20,7 +20,7 @@ const AMPLE_CREDIT_BYTES = 1 << 30;
 
 /** Real watches on a real state machine. The test provides the log, the clients and the clock. */
 export class WatchFixture {
-  readonly store = new Store(createStateMachine());
+  readonly store: Store;
   readonly watches: Watches;
   readonly #scheduler: Scheduler;
   readonly #timers = new TimerQueue();
@@ -28,7 +28,12 @@ export class WatchFixture {
   readonly sent: { readonly connection: number; readonly id: number; readonly message: WatchResponse }[] = [];
   now = 0;
 
-  constructor(limits: Partial<NodeLimits> = {}, budgets: SchedulerOptions['budgets'] = {}) {
+  constructor(
+    limits: Partial<NodeLimits> = {},
+    budgets: SchedulerOptions['budgets'] = {},
+    store = new Store(createStateMachine()),
+  ) {
+    this.store = store;
     this.#scheduler = newScheduler({ budgets });
     const deps = {
       scheduler: this.#scheduler,
