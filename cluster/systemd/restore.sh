@@ -74,10 +74,10 @@ done
 # All old nodes stop before a new one starts, so the two clusters never serve at the same time.
 outcome='The restore is incomplete, and nodes may be stopped. Fix the cause and rerun the command.'
 on_all 'systemctl stop quorate'
-# The data directory may be a mount point, so its contents are moved.
+# The data directory may be a mount point, so its contents are moved. The service user reads them for a rollback.
 on_all 'old=$(mktemp -d "$data.old.$(date -u +%Y-%m-%dT%H-%M-%SZ).XXX")
   echo "the old data of $id goes to $old"
-  find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$old" {} +
+  find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$old" {} +; chown quorate: "$old"
   mv "$data.restored"/* "$data"; rmdir "$data.restored"; sync --file-system "$old" "$data"'
 on_all 'systemctl start quorate'
 

@@ -161,10 +161,19 @@ test('a restore of an earlier revision that fails halfway can be repeated, and k
   expect(await site.type('quorate get app/config')).toBe('right');
 
   const old = /of n1 goes to (\S+)/u.exec(await site.type('cat printed'))?.[1];
-  await site.on(N1, `quorate snapshot save old.snapshot --data ${old}`);
-  await site.type(`scp root@${N1}:old.snapshot .`);
-  await site.type('certs/restore.sh old.snapshot', 'prod\n');
+  const [save = ''] = codeBelow(PAGES, 'Save the data of a stopped node', 'sh');
+  await site.type(save.replace('--data /var/lib/quorate', `--data ${old}`));
+  await site.type('certs/restore.sh rescued-n1-*.snapshot', 'prod\n');
   expect(await site.type('quorate get app/config')).toBe('wrong');
+});
+
+test("fetching the backups does not follow the service user's link to a private file", async () => {
+  const link = '/var/lib/quorate-backup/planted';
+  await site.on(JOBS, `(umask 077; echo private >/etc/private); ln -s /etc/private ${link}`);
+  const [fetch = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');
+  const printed = await site.type(`set +e; ${fetch}echo "backups=$backups"; cat $copy/*/planted; true`);
+  await site.on(JOBS, `rm ${link}`);
+  expect(printed.trim()).toBe('backups=');
 });
 
 test('a timer runs a drill, whose service fails while the cluster cannot have one', async () => {

@@ -4,7 +4,7 @@
  * and have no other network.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -121,19 +121,23 @@ export class SystemdSite implements AsyncDisposable {
       'usr',
       'etc/systemd/system/sysinit.target.wants',
       'etc/dropbear',
+      'etc/pam.d',
       'root/.ssh',
       'var/lib',
       'var/log/journal',
+      'var/tmp',
       'run',
       'tmp',
     ];
     for (const each of dirs) await mkdir(path.join(root, each), { recursive: true });
+    await chmod(path.join(root, 'var/tmp'), 0o1777);
     for (const each of ['bin', 'sbin', 'lib', 'lib64']) await symlink(`usr/${each}`, path.join(root, each));
     const files = {
       passwd: 'root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n',
       group: 'root:x:0:\nnogroup:x:65534:\n',
       'machine-id': '',
       'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files\n',
+      'pam.d/runuser': 'auth sufficient pam_rootok.so\nsession required pam_permit.so\n',
       // Node.js from conda-forge would look for this file in a home directory, which the units hide.
       'systemd/system.conf': '[Manager]\nDefaultEnvironment=OPENSSL_CONF=/dev/null\n',
       'systemd/system/default.target': '[Unit]\nRequires=basic.target\nAfter=basic.target\n',

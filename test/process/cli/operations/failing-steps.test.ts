@@ -29,7 +29,7 @@ const CTRL_C = 'sleep() { [ $1 = 20 ] || exit 130; }';
 /** Every write to a file fails. */
 const DISK_FULL = 'ulimit -f 0';
 /** The connection breaks at the end of a copy, so the files look plausible. */
-const BROKEN_COPY = 'scp() { command scp "$@"; return 1; }';
+const BROKEN_COPY = `scp() { command scp "$@"; return 1; }; ssh() { command ssh "$@" && [ "$2" != runuser ]; }`;
 
 async function install(): Promise<Site> {
   const site = await Site.create();
@@ -117,7 +117,7 @@ test('a failed backup, copy or restore leaves every earlier copy intact', {
   await site.type(
     `ssh root@${N2} 'mkdir /var/lib/quorate/lost; echo writes >/var/lib/quorate/lost/evidence'`,
   );
-  await paste(site, blocks('Review lost writes'), 'scp() { return 1; }');
+  await paste(site, blocks('Review lost writes'), 'ssh() { return 1; }');
   expect.soft(await site.type(`find ${site.rootOf(N2)} -name evidence`), 'lost/ without a copy').not.toBe('');
 
   // An earlier exercise has left a copy of the backups, and restored directories.

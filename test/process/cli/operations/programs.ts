@@ -30,8 +30,9 @@ export const IMITATED: Readonly<Record<string, string>> = {
     [ "$1" != ./install.sh ] || ${LOCALIZE} -i install.sh node.json
     exec /bin/sh "$@"`,
 
-  // The service user does not exist here, so this drops the arguments that select it and its environment.
+  // The service user does not exist here, so these drop the arguments that select it and its environment.
   setpriv: 'shift 6; exec "$@"',
+  runuser: 'shift 3; exec "$@"',
 
   scp: String.raw`
     for word; do

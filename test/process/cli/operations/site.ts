@@ -19,6 +19,7 @@ const MACHINE_DIRECTORIES = [
   'usr/local/bin',
   'var/lib/quorate',
   'var/log/quorate',
+  'var/tmp',
 ];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
