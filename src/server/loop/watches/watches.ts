@@ -10,6 +10,7 @@
  * delays no other watch. A watch fails when its position is compacted out of history.
  */
 import type { Millis } from '../../../base/clock.ts';
+import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { type TextRange, toLatin1Range } from '../../../kv/tables/key-text.ts';
@@ -383,53 +384,46 @@ export class Watches {
       const isWhole = !hasMore || isSingleKey(group.range);
       for (const watch of group.synced) {
         if (recipients === null || !canShareRecipients(recipients, matching, group.previous, isWhole)) {
-          if (recipients !== null) yield this.#sendToRecipients(recipients, cache);
+          if (recipients !== null) yield* this.#sendToRecipients(recipients, cache);
           recipients = { changes: matching, previous: group.previous, isWhole, watches: [] };
         }
         recipients.watches.push(watch);
       }
     }
-    if (recipients !== null) yield this.#sendToRecipients(recipients, cache);
+    if (recipients !== null) yield* this.#sendToRecipients(recipients, cache);
   }
 
   /**
    * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from
-   * history later. Returns the cost.
+   * history later. Yields the cost after each message, because its values may have come from a slow disk.
    */
-  #sendToRecipients(
+  *#sendToRecipients(
     { changes, previous, isWhole, watches }: WatchRecipients,
     cache: EventBatchCache,
-  ): Micros {
+  ): Generator<Micros, void> {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
     const isLate = !isWhole || missed > costs.MAX_UNSENT_REVISIONS;
     let costUs = costs.NOTIFY_COST_US * (changes.length + watches.length);
     if (isLate) {
       const position = changes[0]?.position ?? 0;
       for (const watch of watches) {
-        if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0)) {
-          this.#markUnsynced(watch, position);
-        }
+        if (isWaitingFor(watch, changes[0]?.revision ?? 0)) this.#markUnsynced(watch, position);
       }
-      return costUs;
+      yield costUs;
+      return;
     }
     const groups = groupByConnection(watches);
-    const hasWaitedTooLong = limitDiskWait(this.#machine);
     for (const batch of cache.batchesOf(
       { changes, hasMore: !isWhole },
       previous,
       this.#limits.maxPageBytes,
     )) {
-      // On a slow disk, the watches read the rest of the revision from history, in later turns.
-      const isTooSlow = batch.position !== changes[0]?.position && hasWaitedTooLong();
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached =
-          !isTooSlow && this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
+        const isReached = this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
         const receivers: ServerWatch[] = [];
         for (const watch of all) {
-          // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this
-          // loop.
-          if (watch.at !== null || watch.from > batch.revision) continue;
+          if (!isWaitingFor(watch, batch.revision)) continue;
           if (isReached && this.#canReceive(watch) && this.#hasMemoryFor(watch)) receivers.push(watch);
           else this.#markUnsynced(watch, batch.position);
         }
@@ -439,9 +433,10 @@ export class Watches {
             costs.MESSAGE_COST_US + this.#send(connection, receivers, batch) / costs.SENT_BYTES_PER_US;
         }
       }
-      if (count === 0) break;
+      yield costUs;
+      if (count === 0) return;
+      costUs = 0;
     }
-    return costUs;
   }
 
   #hasSendBudget(connection: ConnectionId): boolean {
@@ -568,4 +563,12 @@ export class Watches {
     const revision = Math.max(this.#machine.revision, from - 1);
     this.#deps.clients.send(connection, { type: 'progress', id, revision });
   }
+}
+
+/**
+ * Whether the watch gets the new changes of this revision. It does not if it starts at a later revision, or
+ * if it has fallen behind or was removed since it was selected as a recipient.
+ */
+function isWaitingFor(watch: ServerWatch, revision: Revision): boolean {
+  return watch.group.synced.has(watch) && watch.from <= revision;
 }

@@ -48,3 +48,17 @@ test.each([
   expect(slow.length).toBeGreaterThanOrEqual(KEY_COUNT / 2);
   expect(revisionsOf(slow)).toEqual(fast.flat());
 });
+
+test('watches share the messages of a slow revision, and one that is canceled meanwhile gets no more', () => {
+  const fixture = new WatchFixture({}, {}, storeOnDisk(10));
+  const from = fixture.store.machine.revision + 1;
+  for (const id of [1, 2, 3]) fixture.watch(id, { from, previous: true });
+  fixture.run(remove(ALL));
+  expect(fixture.takeMessages(3).at(-1)).toMatch(/…$/u);
+  fixture.watches.cancel(1, 3);
+  fixture.sent.length = 0;
+  fixture.settle();
+  const recipients = fixture.sent.map(({ message }) => (message.type === 'events' ? message.ids.join() : ''));
+  expect(new Set(recipients)).toEqual(new Set(['1,2']));
+  expect(fixture.takeMessages(1).at(-1)).toMatch(/delete k9 was v+$/u);
+});
