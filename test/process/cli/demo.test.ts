@@ -318,7 +318,11 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   tags: ['long', 'linux'],
 }, async () => {
   const args = ['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))];
-  await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  await using demo = new RunningCommand(
+    args,
+    { NO_COLOR: '1' },
+    path.join(import.meta.dirname, 'terminal.mjs'),
+  );
   const type = async (keys: string, expected: RegExp): Promise<void> => {
     await demo.writeInput(Buffer.from(keys));
     await demo.waitForStdout(expected);

@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
+import { readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
@@ -98,7 +99,10 @@ test('for every problem that prevents a node from joining, the printed command r
   const lost = cluster.nodes.filter((node) => node !== n1);
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
   for (const node of cluster.nodes) node.launch(argsOf(node));
-  await waitFor('all nodes to respond', () => Promise.all(cluster.nodes.map((node) => node.status())));
+  const tls = path.join(backend.dir, 'certs', 'client');
+  for (const { id, client } of cluster.nodes) {
+    await waitFor(`${id} to respond`, () => readStatus({ client, tls }, STATUS_UNDER_FAULTS_TIMEOUT_MS));
+  }
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
   const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);

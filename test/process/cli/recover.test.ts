@@ -239,6 +239,9 @@ test('with TLS and access rules, nodes that have lost their disks join the recov
   expect(denied.err).toContain('PERMISSION_DENIED');
   const recovered = await run(cluster.nodes, 'recover', '--accept-loss', '-o', 'json', ...tls);
   expect(JSON.parse(recovered.out)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
+  // The recovery has closed the client's session, and a write in that session could not be retried after the
+  // kill. This write opens a new one.
+  await db.put('with', 'all nodes', { timeoutMs: 30_000 });
   await cluster.node('n3').kill9();
   await db.put('without', 'the initial member', { timeoutMs: 30_000 });
   expect(await lostPuts(db, load)).toEqual([]);

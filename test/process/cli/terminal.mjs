@@ -10,10 +10,12 @@ const line = [process.execPath, MAIN, ...process.argv.slice(2)].map(
   (word) => `'${word.replaceAll("'", String.raw`'\''`)}'`,
 );
 // Without `exec`, some shells stay as the parent of the command, and would end after the Ctrl-C that is meant
-// for it.
+// for it. `setpriv` closes the terminal if a failed test kills this process.
 const terminal = spawn(
-  'script',
+  'setpriv',
   [
+    '--pdeathsig=KILL',
+    'script',
     '--quiet',
     '--return',
     '--command',
