@@ -364,8 +364,8 @@ export class Watches {
   }
 
   /**
-   * Sends new changes to up-to-date watches. Yields the cost after each group of watches, so that the caller
-   * can pause. Watches may be added or removed during a pause.
+   * Sends new changes to up-to-date watches. Yields the cost after each batch of events, so that the caller
+   * can pause, even within a revision. Watches may be added or removed during a pause.
    */
   *#sendNewChanges(): Generator<Micros, void> {
     const isWatched = (text: string): boolean => this.#groups.isWatched(text);
