@@ -5,6 +5,7 @@ import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts'
 import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { newRequest, type PendingRequest } from '../../../src/client/engine/state/request.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 
 const PLACES = 64;
 
@@ -55,6 +56,24 @@ test('each request is due at its deadline or its earlier wake-up time, also afte
   expect([open.nextDue, open.dueBy(1_000)]).toEqual([1_000, [late, early]]);
   for (const each of [late, early]) open.delete(each);
   expect([open.nextDue, open.dueBy(2_999)]).toEqual([3_000, []]);
+});
+
+function cpuTimeMicros(work: () => void): number {
+  const before = process.cpuUsage();
+  work();
+  const { user, system } = process.cpuUsage(before);
+  return user + system;
+}
+
+// The search repeats once per timeout for as long as a burst is queued, and blocks the application meanwhile.
+testOverTrials('finding the due requests of a burst costs less CPU time than adding them', {}, (bound) => {
+  const count = 200_000;
+  const open = new PendingRequests();
+  const addMicros = cpuTimeMicros(() => {
+    for (let id = 1; id <= count; id += 1) open.add(request(id));
+  });
+  const searchMicros = cpuTimeMicros(() => expect(open.dueBy(1_000)).toHaveLength(count));
+  bound(() => expect(searchMicros).toBeLessThan(addMicros));
 });
 
 test('a timetable returns the earliest time and all due entries, after any changes', () => {

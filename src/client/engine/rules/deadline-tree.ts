@@ -40,11 +40,23 @@ export class DeadlineTree {
     }
   }
 
-  /** Returns the indexes of all slots that are due at `now`. `from` is the root of the subtree to search. */
-  dueBy(now: Millis, from = 1): number[] {
-    if (this.#dueTimeOfNode(from) > now) return [];
-    if (from >= this.#slots) return [from - this.#slots];
-    return [2 * from, 2 * from + 1].flatMap((below) => this.dueBy(now, below));
+  /**
+   * Returns the indexes of all slots that are due at `now`, in ascending order. The timers of a burst of calls
+   * are due together, so the search fills one array instead of copying the result at each level of the tree.
+   */
+  dueBy(now: Millis): number[] {
+    const due: number[] = [];
+    const search = (at: number): void => {
+      if (this.#dueTimeOfNode(at) > now) return;
+      if (at >= this.#slots) {
+        due.push(at - this.#slots);
+      } else {
+        search(2 * at);
+        search(2 * at + 1);
+      }
+    };
+    search(1);
+    return due;
   }
 
   #dueTimeOfNode(at: number): Millis {
