@@ -4,6 +4,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 
+import { exceedsTimeLimit } from './report-lines.ts';
 import type { ClusterKind, Result, Results } from './results.ts';
 import { CLUSTERS, nameOf } from './results.ts';
 import type { Scenario } from './scenario.ts';
@@ -42,6 +43,7 @@ function page(published: Published): readonly string[] {
     'has the commands.',
     '',
     ...CLUSTERS.map((kind) => summary(kind, published)),
+    ...playable.flatMap((each) => allowanceLines(each, published.results)),
     `- ${waiting.length} rows are [not tested yet](#not-tested-yet)`,
     '',
     '## How a row is checked',
@@ -85,8 +87,19 @@ function summary(kind: ClusterKind, { playable, results }: Published): string {
   const held = runs.filter(({ complaints }) => complaints.length === 0).length;
   const times = runs.map(({ at }) => at).toSorted();
   const machines = [...new Set(runs.map(({ machine }) => machine))].join('; ');
-  const when = runs.length === 0 ? 'no run yet' : `${times[0]} to ${times.at(-1)} UTC; ${machines}`;
+  const period = times[0] === times.at(-1) ? times[0] : `${times[0]} to ${times.at(-1)}`;
+  const when = runs.length === 0 ? 'no run yet' : `${period} UTC; ${machines}`;
   return `- on ${kind}: ${held} of ${able.length} scenarios passed (${when})`;
+}
+
+/** Lists the time limits that a row has exceeded although it passed. */
+function allowanceLines({ scenario }: RunnableRow, results: Results): readonly string[] {
+  return CLUSTERS.flatMap((kind) => {
+    const result = results[nameOf(scenario)]?.[kind];
+    if (result === undefined || result.complaints.length > 0) return [];
+    const verdict = `row ${scenario.row} passed on ${kind} only with the allowance for late timers`;
+    return result.seen.filter(exceedsTimeLimit).map((measure) => `- ${verdict}; ${measure}`);
+  });
 }
 
 function verdictRow({ scenario, unableOn }: RunnableRow, results: Results): string {

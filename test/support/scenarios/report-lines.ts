@@ -27,3 +27,9 @@ export function measureText({ what, value, unit, atMost, atLeast }: Measure): st
   ].join(', ');
   return `${what}: ${show(value)}${promised === '' ? '' : ` (${promised})`}`;
 }
+
+/** Whether a result of `measureText` shows a duration above its limit. */
+export function exceedsTimeLimit(text: string): boolean {
+  const match = /: (\d+) ms \(at most (\d+) ms/u.exec(text);
+  return match !== null && Number(match[1]) > Number(match[2]);
+}
