@@ -155,7 +155,7 @@ export class NodeLoop {
         checkSpace: (request) => this.space.checkWrite(request),
         maxEntryBytes: options.maxEntryBytes,
         maxProposedBytes: options.maxProposedBytes,
-        retryMs: options.heartbeatMs,
+        heartbeatMs: options.heartbeatMs,
         weights: options.limits.principalWeights,
       },
     });
@@ -333,6 +333,7 @@ export class NodeLoop {
       case 'paused':
         this.#pausedMs += event.forMs;
         this.#outages.excludeProcessPause(event.forMs, now);
+        this.#writes.onPaused(event.forMs, now);
         return this.#raft.step(event, now);
       case 'clientOpened':
         return this.clients.onOpened(event, now);

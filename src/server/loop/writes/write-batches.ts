@@ -92,8 +92,8 @@ export interface WritePathOptions {
   /** The most uncommitted bytes in the leader's log. Further writes wait in the fair queue. */
   readonly maxProposedBytes: number;
   readonly weights: PrincipalWeights | undefined;
-  /** How long a rejected write waits before it is proposed again. */
-  readonly retryMs: Millis;
+  /** The heartbeat interval. A rejected write waits this long before it is proposed again. */
+  readonly heartbeatMs: Millis;
   /** Returns the request as it may enter the log, or why it is rejected for lack of disk space or memory. */
   readonly checkSpace: (request: EncodedRequest) => EncodedRequest | string;
 }

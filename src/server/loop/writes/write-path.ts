@@ -29,7 +29,7 @@ import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts'
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
-import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
@@ -44,6 +44,12 @@ import { WriteForwarder } from './write-forwarder.ts';
 const OVERLOADED = 'the leader has too many uncommitted writes';
 const POSITION_TOO_LATE = 'the log entry was applied before the leader acknowledged the forwarded write';
 const POSITION_WRONG = 'the leader returned an out-of-range write position';
+const STALE_LINK = 'the leader may have closed its connection while this process was paused';
+
+/** Peers close a connection that is silent for this many heartbeats (transport/peers/link-tuning.ts). */
+const STALE_LINK_HEARTBEATS = 10;
+/** How long a resumed node needs to read its sockets, in heartbeat intervals. The Raft core allows the same. */
+const RESUME_HEARTBEATS = 3;
 
 interface WritePathParts {
   readonly raft: Raft;
@@ -78,6 +84,8 @@ export class WritePath {
   /** The held writes, which can be neither proposed nor forwarded at present. */
   readonly #waiting = new RequestQueue<WriteRequest>();
   readonly #retryTimer: Timer;
+  /** Set while no write is forwarded, because this process has just resumed (`onPaused`). */
+  readonly #resumeTimer: Timer;
   #nextRef: RequestRef = 1;
   /**
    * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
@@ -90,6 +98,7 @@ export class WritePath {
 
   constructor({ raft, view, clock, deps, responses, timers, options }: WritePathParts) {
     this.#retryTimer = timers.add(() => this.routeWaiting());
+    this.#resumeTimer = timers.add(() => this.routeWaiting());
     this.#renewals = new RenewalBatcher({
       machine: options.machine,
       clock,
@@ -140,6 +149,8 @@ export class WritePath {
         this.#longWrites.toProposal({ type: 'client', request }, request),
         request.maxDelayMs,
       );
+    } else if (this.#resumeTimer.at !== NEVER) {
+      this.#holdWrite(request, STALE_LINK);
     } else if (this.#view.reachableLeader !== null) {
       this.#forwarding.push(request);
     } else {
@@ -184,6 +195,18 @@ export class WritePath {
   #enqueueProposal(proposal: Proposal, maxDelayMs: Millis): void {
     if (isRenewal(proposal.encoded.operation)) this.#renewals.add(proposal, maxDelayMs);
     else this.#proposals.push(proposal);
+  }
+
+  /**
+   * Suspends forwarding after a long pause of this process. The leader has probably closed its connection,
+   * and this node learns that only after it has read all earlier messages. A write that it forwarded before
+   * then would fail with an unknown outcome. Further pauses do not extend the wait.
+   */
+  onPaused(pausedMs: Millis, now: Millis): void {
+    const { heartbeatMs } = this.#options;
+    if (pausedMs < STALE_LINK_HEARTBEATS * heartbeatMs) return;
+    this.#resumeTimer.runBy(now + RESUME_HEARTBEATS * heartbeatMs);
+    for (const request of this.#forwarding.takeWaiting()) this.#holdWrite(request, STALE_LINK);
   }
 
   /** Routes the held writes again, including the renewals that this node has batched as the leader. */
@@ -363,6 +386,8 @@ export class WritePath {
    * connection has closed or the peer's runtime has stopped.
    */
   peerDown(peer: MemberId): void {
+    // The stale connection is gone, so writes may use the next one as soon as it is up.
+    if (peer === this.#view.leader && this.#resumeTimer.at !== NEVER) this.#resumeTimer.runBy(IMMEDIATELY);
     const message = `lost the connection to leader ${nodeNameOf(peer)} before it responded`;
     for (const request of this.#forwarding.abandonBatches(peer)) {
       this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);
@@ -415,7 +440,7 @@ export class WritePath {
   #retryLater(request: WriteRequest, now: Millis, reason: string): void {
     if (request.settled) return;
     this.#holdWrite(request, reason);
-    this.#retryTimer.runBy(now + this.#options.retryMs);
+    this.#retryTimer.runBy(now + this.#options.heartbeatMs);
   }
 
   #failWithUnknownOutcome(request: WriteRequest, code: ErrorCode, message: string): void {
