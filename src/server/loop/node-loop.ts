@@ -333,7 +333,7 @@ export class NodeLoop {
       case 'paused':
         this.#pausedMs += event.forMs;
         this.#outages.excludeProcessPause(event.forMs, now);
-        this.#writes.onPaused(event.forMs, now);
+        this.#writes.onPaused(now);
         return this.#raft.step(event, now);
       case 'clientOpened':
         return this.clients.onOpened(event, now);

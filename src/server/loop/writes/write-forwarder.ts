@@ -90,10 +90,7 @@ export class WriteForwarder {
     this.#waiting.push(request);
   }
 
-  /**
-   * Removes and returns the writes that are not forwarded yet. Call this when there is no leader to forward
-   * to.
-   */
+  /** Removes and returns the writes that are not forwarded yet. */
   takeWaiting(): readonly WriteRequest[] {
     return this.#waiting.takeAll();
   }

@@ -86,6 +86,8 @@ export class WritePath {
   readonly #retryTimer: Timer;
   /** Set while no write is forwarded, because this process has just resumed (`onPaused`). */
   readonly #resumeTimer: Timer;
+  /** The time of the last `flush`, which every turn calls. Infinity before the first turn. */
+  #flushedAt: Millis = Number.POSITIVE_INFINITY;
   #nextRef: RequestRef = 1;
   /**
    * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
@@ -200,11 +202,13 @@ export class WritePath {
   /**
    * Suspends forwarding after a long pause of this process. The leader has probably closed its connection,
    * and this node learns that only after it has read all earlier messages. A write that it forwarded before
-   * then would fail with an unknown outcome. Further pauses do not extend the wait.
+   * then would fail with an unknown outcome. Further pauses do not extend the wait, or they could starve
+   * the writes.
    */
-  onPaused(pausedMs: Millis, now: Millis): void {
+  onPaused(now: Millis): void {
     const { heartbeatMs } = this.#options;
-    if (pausedMs < STALE_LINK_HEARTBEATS * heartbeatMs) return;
+    // The reported length of a pause omits the planned sleep, which on a follower is an election timeout.
+    if (now - this.#flushedAt < STALE_LINK_HEARTBEATS * heartbeatMs) return;
     this.#resumeTimer.runBy(now + RESUME_HEARTBEATS * heartbeatMs);
     for (const request of this.#forwarding.takeWaiting()) this.#holdWrite(request, STALE_LINK);
   }
@@ -216,7 +220,7 @@ export class WritePath {
   }
 
   /**
-   * Routes all held writes again. Called when the leader or the connection to it has changed, and on retry.
+   * Routes all held writes again. Called when the leader or the connection to it has changed, and by timers.
    */
   routeWaiting(): void {
     this.#retryTimer.at = NEVER;
@@ -258,6 +262,7 @@ export class WritePath {
    * writes of many clients share one log entry or one message.
    */
   flush(now: Millis): void {
+    this.#flushedAt = now;
     this.#longWrites.settleApplied(now);
     if (this.#proposals.length > 0) this.#flushProposals(now);
     if (this.#forwarding.hasWaiting) this.#flushForwarded(now);

@@ -15,9 +15,11 @@ const BOTH_IN_ORDER = [encodeOperation(BEFORE_PAUSE), encodeOperation(AFTER_PAUS
 /** Returns a follower that has received one write just before a pause, and one just after it. */
 function resumedFollower(pausedMs = LINK_TIMEOUT_MS): LoopFixture {
   const fixture = new LoopFixture(['n1', 'n2', 'n3']);
-  fixture.becomeFollower(10);
-  fixture.receiveFromClient(write(1, BEFORE_PAUSE), 10);
-  fixture.loop.step({ type: 'paused', forMs: pausedMs }, RESUMED_AT);
+  const pausedAt = RESUMED_AT - pausedMs;
+  fixture.becomeFollower(pausedAt);
+  const wakeAt = fixture.settle(pausedAt);
+  fixture.receiveFromClient(write(1, BEFORE_PAUSE), pausedAt);
+  fixture.loop.step({ type: 'paused', forMs: RESUMED_AT - wakeAt }, RESUMED_AT);
   fixture.receiveFromClient(write(2, AFTER_PAUSE), RESUMED_AT);
   fixture.receiveRaft(heartbeat(60, 1), RESUMED_AT);
   return fixture;
