@@ -17,7 +17,6 @@ const MIN_PAUSE_MS = 10;
  *   scheduler          50 ms                   reduce the budgets of the following turns
  *   Raft core          a heartbeat interval    ignore election and quorum timeouts for three heartbeat intervals
  *   write path         ten heartbeat intervals forward no write for up to three heartbeat intervals
- *                      since the last turn
  *   cluster time       an election timeout     leave out the pause, so that leases do not age
  */
 export class PauseDetector {

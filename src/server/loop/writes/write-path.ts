@@ -3,7 +3,7 @@
  *
  *   admitted ─┬─ this node leads ────────► proposed ──► appended (term, index, ordinal) ──► applied: completed
  *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again
- *             └─ no reachable leader ────► waiting ───► routed again when that changes
+ *             └─ neither is possible ────► held ──────► routed again when that changes
  *
  * One entry holds many writes, and a write's ordinal is its position within the entry. Nothing here waits for
  * the commit: the Raft core releases only committed entries to applier.ts, which passes each response to the
@@ -44,6 +44,8 @@ import { WriteForwarder } from './write-forwarder.ts';
 const OVERLOADED = 'the leader has too many uncommitted writes';
 const POSITION_TOO_LATE = 'the log entry was applied before the leader acknowledged the forwarded write';
 const POSITION_WRONG = 'the leader returned an out-of-range write position';
+const LEADER_REPLACED = 'the leader was replaced before it acknowledged the forwarded write';
+const OVERTAKEN = 'the leader rejected the write while it tried to transfer leadership';
 const STALE_LINK = 'the leader may have closed its connection while this process was paused';
 
 /** Peers close a connection that is silent for this many heartbeats (transport/peers/link-tuning.ts). */
@@ -83,6 +85,7 @@ export class WritePath {
   readonly #renewals: RenewalBatcher;
   /** The held writes, which can be neither proposed nor forwarded at present. */
   readonly #waiting = new RequestQueue<WriteRequest>();
+  /** Set while a rejected write waits for its retry. Later writes wait too, so that none overtakes it. */
   readonly #retryTimer: Timer;
   /** Set while no write is forwarded, because this process has just resumed (`onPaused`). */
   readonly #resumeTimer: Timer;
@@ -146,6 +149,8 @@ export class WritePath {
     invariant(!request.mayApply, 'a write that may still take effect must not be routed again');
     if (this.#hasOlderTermWrites) {
       this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
+    } else if (this.#retryTimer.at !== NEVER) {
+      this.#holdWrite(request, 'a rejected write must be retried first');
     } else if (this.#view.isLeader) {
       this.#enqueueProposal(
         this.#longWrites.toProposal({ type: 'client', request }, request),
@@ -213,8 +218,18 @@ export class WritePath {
     for (const request of this.#forwarding.takeWaiting()) this.#holdWrite(request, STALE_LINK);
   }
 
-  /** Routes the held writes again, including the renewals that this node has batched as the leader. */
+  /**
+   * Routes the held writes again, including the renewals that this node has batched as the leader.
+   *
+   * Later writes may now overtake those that a former leader has not acknowledged. The SDK must learn that
+   * before they succeed, or its retry could undo them (WRITE-5). A write without a session keeps waiting,
+   * because its client could not retry it.
+   */
   onLeadershipChanged(): void {
+    const { leader } = this.#view;
+    for (const request of leader === null ? [] : this.#forwarding.pendingAtOthersThan(leader)) {
+      if (request.session !== 0n) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', LEADER_REPLACED);
+    }
     this.#renewals.release();
     this.routeWaiting();
   }
@@ -223,8 +238,13 @@ export class WritePath {
    * Routes all held writes again. Called when the leader or the connection to it has changed, and by timers.
    */
   routeWaiting(): void {
+    for (const request of this.#takeHeldWrites()) this.route(request);
+  }
+
+  /** Removes the held writes, in order of arrival: a rejected write may have been held after later ones. */
+  #takeHeldWrites(): readonly WriteRequest[] {
     this.#retryTimer.at = NEVER;
-    for (const request of this.#waiting.takeAll()) this.route(request);
+    return this.#waiting.takeAll().toSorted((a, b) => a.receivedAt - b.receivedAt);
   }
 
   /**
@@ -361,7 +381,7 @@ export class WritePath {
       const text = `retrying ${requests.length} writes: another leader overwrote their log entries`;
       this.#deps.explain?.({ about: 'writes' }, text);
     }
-    const waiting = this.#waiting.takeAll();
+    const waiting = this.#takeHeldWrites();
     for (const request of requests) request.mayApply = false;
     for (const request of [...requests, ...waiting]) this.route(request);
   }
@@ -369,6 +389,8 @@ export class WritePath {
   /** Handles the leader's response to a batch that this node has forwarded. */
   onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
     const requests = this.#forwarding.completeBatch(peer, batch);
+    const newest = requests?.findLast((_, slot) => results[slot]?.accepted === true);
+    if (newest !== undefined && this.#retryTimer.at !== NEVER) this.#failOvertakenWrites(newest);
     requests?.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
@@ -446,6 +468,17 @@ export class WritePath {
     if (request.settled) return;
     this.#holdWrite(request, reason);
     this.#retryTimer.runBy(now + this.#options.heartbeatMs);
+  }
+
+  /**
+   * Leaves the retry of earlier writes to the SDK, which knows whether it would undo the accepted write
+   * (WRITE-5). A leader accepts a write after it has rejected others if its transfer of leadership fails.
+   */
+  #failOvertakenWrites(accepted: WriteRequest): void {
+    for (const request of this.#waiting.takeAll()) {
+      if (request.session === 0n || request.receivedAt > accepted.receivedAt) this.#waiting.push(request);
+      else this.#responses.failed(request, 'NO_QUORUM', OVERTAKEN, 'not-applied');
+    }
   }
 
   #failWithUnknownOutcome(request: WriteRequest, code: ErrorCode, message: string): void {
