@@ -443,7 +443,7 @@ export class ClientConnections {
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
     }
     this.#addOpenRequest(request);
-    this.#writes.route(request);
+    this.#writes.admit(request);
   }
 
   #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {

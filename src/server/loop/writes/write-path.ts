@@ -91,6 +91,7 @@ export class WritePath {
   readonly #resumeTimer: Timer;
   /** The time of the last `flush`, which every turn calls. Infinity before the first turn. */
   #flushedAt: Millis = Number.POSITIVE_INFINITY;
+  #arrivals = 0;
   #nextRef: RequestRef = 1;
   /**
    * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
@@ -140,11 +141,17 @@ export class WritePath {
     );
   }
 
+  /** Accepts a new write of one of this node's clients. */
+  admit(request: WriteRequest): void {
+    request.arrival = this.#arrivals++;
+    this.#route(request);
+  }
+
   /**
    * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is
    * possible. Every earlier attempt must be known to have failed, or the write could be applied twice.
    */
-  route(request: WriteRequest): void {
+  #route(request: WriteRequest): void {
     if (request.settled) return;
     invariant(!request.mayApply, 'a write that may still take effect must not be routed again');
     if (this.#hasOlderTermWrites) {
@@ -238,13 +245,10 @@ export class WritePath {
    * Routes all held writes again. Called when the leader or the connection to it has changed, and by timers.
    */
   routeWaiting(): void {
-    for (const request of this.#takeHeldWrites()) this.route(request);
-  }
-
-  /** Removes the held writes, in order of arrival: a rejected write may have been held after later ones. */
-  #takeHeldWrites(): readonly WriteRequest[] {
     this.#retryTimer.at = NEVER;
-    return this.#waiting.takeAll().toSorted((a, b) => a.receivedAt - b.receivedAt);
+    // A rejected or lost write may have been held after later ones.
+    const held = this.#waiting.takeAll().toSorted((a, b) => a.arrival - b.arrival);
+    for (const request of held) this.#route(request);
   }
 
   /**
@@ -381,17 +385,21 @@ export class WritePath {
       const text = `retrying ${requests.length} writes: another leader overwrote their log entries`;
       this.#deps.explain?.({ about: 'writes' }, text);
     }
-    const waiting = this.#takeHeldWrites();
-    for (const request of requests) request.mayApply = false;
-    for (const request of [...requests, ...waiting]) this.route(request);
+    for (const request of requests) {
+      request.mayApply = false;
+      this.#waiting.push(request);
+    }
+    this.routeWaiting();
   }
 
   /** Handles the leader's response to a batch that this node has forwarded. */
   onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
     const requests = this.#forwarding.completeBatch(peer, batch);
-    const newest = requests?.findLast((_, slot) => results[slot]?.accepted === true);
-    if (newest !== undefined && this.#retryTimer.at !== NEVER) this.#failOvertakenWrites(newest);
-    requests?.forEach((request, slot) => {
+    if (requests === null) return;
+    if (this.#retryTimer.at !== NEVER) {
+      this.#failOvertakenWrites(requests.filter((_, slot) => results[slot]?.accepted === true));
+    }
+    requests.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
       if (result === undefined) {
@@ -403,8 +411,11 @@ export class WritePath {
       request.mayApply = result.outcome === 'unknown';
       // NO_QUORUM means that the peer does not lead or is transferring leadership, so a later attempt may
       // succeed.
-      if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
-      else this.#responses.failed(request, result.code, result.message, result.outcome);
+      if (result.code !== 'NO_QUORUM' || request.mayApply) {
+        return this.#responses.failed(request, result.code, result.message, result.outcome);
+      }
+      if (peer === this.#view.leader) this.#retryLater(request, now, result.message);
+      else this.#route(request);
     });
   }
 
@@ -455,7 +466,7 @@ export class WritePath {
       if (this.#view.isLeader) {
         this.#retryLater(proposal.origin.request, now, 'leadership transfer in progress');
       } else {
-        this.route(proposal.origin.request);
+        this.#route(proposal.origin.request);
       }
     } else if (proposal.origin.type === 'peer') {
       this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
@@ -471,13 +482,18 @@ export class WritePath {
   }
 
   /**
-   * Leaves the retry of earlier writes to the SDK, which knows whether it would undo the accepted write
-   * (WRITE-5). A leader accepts a write after it has rejected others if its transfer of leadership fails.
+   * Fails the held writes that an accepted write of the same client has overtaken. Only the SDK knows whether
+   * their retry would undo it (WRITE-5). A leader accepts writes again if its transfer of leadership fails.
    */
-  #failOvertakenWrites(accepted: WriteRequest): void {
+  #failOvertakenWrites(accepted: readonly WriteRequest[]): void {
+    if (accepted.length === 0) return;
+    const newest = new Map(accepted.map(({ connection, arrival }) => [connection, arrival]));
     for (const request of this.#waiting.takeAll()) {
-      if (request.session === 0n || request.receivedAt > accepted.receivedAt) this.#waiting.push(request);
-      else this.#responses.failed(request, 'NO_QUORUM', OVERTAKEN, 'not-applied');
+      if (request.session !== 0n && request.arrival < (newest.get(request.connection) ?? 0)) {
+        this.#responses.failed(request, 'NO_QUORUM', OVERTAKEN, 'not-applied');
+      } else {
+        this.#waiting.push(request);
+      }
     }
   }
 

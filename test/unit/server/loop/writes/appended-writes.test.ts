@@ -15,6 +15,7 @@ function write(id: number): WriteRequest {
     sequence: 0,
     operation: new Uint8Array(0),
     mayApply: true,
+    arrival: id,
     maxDelayMs: 0,
   };
 }

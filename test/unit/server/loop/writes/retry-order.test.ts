@@ -8,6 +8,7 @@ import { put } from '../../../kv/store.ts';
 import { HEARTBEAT_MS, heartbeat, LoopFixture } from '../loop-fixture.ts';
 
 const N3 = asMemberId('n3');
+const ACCEPTED = { accepted: true, term: 1, index: 1, ordinal: 0 } as const;
 
 /** Returns write number `id` of a client, whose value is that number. */
 function putNumber(id: number, session = 1n): ClientMessage {
@@ -47,11 +48,12 @@ test('a new write waits for the retry of a write that the leader has rejected', 
 // Guarantees: WRITE-5
 test('writes are retried in order of arrival, even if a later one has begun to wait first', () => {
   const fixture = forwardingFollower();
-  fixture.receiveFromClient(putNumber(2), 11);
-  fixture.settle(11);
+  // All of this happens within one millisecond, so the clock cannot tell the order.
+  fixture.receiveFromClient(putNumber(2), 12);
+  fixture.settle(12);
   fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results: [notLeaderResult()] }, 12);
-  fixture.receiveFromClient(putNumber(3), 13);
-  fixture.receiveFromPeer({ type: 'forwarded', batch: 2, results: [notLeaderResult()] }, 14);
+  fixture.receiveFromClient(putNumber(3), 12);
+  fixture.receiveFromPeer({ type: 'forwarded', batch: 2, results: [notLeaderResult()] }, 12);
   fixture.settle(12 + HEARTBEAT_MS);
   expectForwarded(fixture, [1, 2, 1, 2, 3]);
 });
@@ -63,8 +65,7 @@ test('if the leader rejects a write and accepts the next one, only the SDK retri
   fixture.settle(11);
   fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results: [notLeaderResult()] }, 12);
   fixture.receiveFromClient(putNumber(3), 13);
-  const results = [{ accepted: true, term: 1, index: 1, ordinal: 0 }] as const;
-  fixture.receiveFromPeer({ type: 'forwarded', batch: 2, results }, 14);
+  fixture.receiveFromPeer({ type: 'forwarded', batch: 2, results: [ACCEPTED] }, 14);
   fixture.settle(12 + HEARTBEAT_MS);
   expect(fixture.responses()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
   expectForwarded(fixture, [1, 2, 3]);
@@ -81,17 +82,28 @@ test('a write with a session that is pending at a replaced leader fails before l
   expectForwarded(fixture, [1, 2]);
 });
 
+test("a rejected write does not fail if the leader accepts another client's write", () => {
+  const fixture = forwardingFollower();
+  fixture.connect(2);
+  fixture.receiveFromClient(putNumber(2, 2n), 11, 2);
+  fixture.settle(11);
+  fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results: [notLeaderResult()] }, 12);
+  fixture.receiveFromPeer({ type: 'forwarded', batch: 2, results: [ACCEPTED] }, 13);
+  fixture.settle(12 + HEARTBEAT_MS);
+  expectForwarded(fixture, [1, 2, 1]);
+});
+
 test('a pending write does not fail if the same node is elected again', () => {
   const fixture = forwardingFollower();
   fixture.receiveRaft(heartbeat(20, 2), 20);
   expect(fixture.responses()).toEqual([]);
 });
 
-test('if a replaced leader rejects a write without a session, the node retries it', () => {
+test('if a replaced leader rejects a write without a session, the node retries it immediately', () => {
   const fixture = forwardingFollower(0n);
   replaceLeader(fixture, 20);
   fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results: [notLeaderResult()] }, 22);
-  fixture.settle(22 + HEARTBEAT_MS);
+  fixture.settle(22);
   expectForwarded(fixture, [1, 1]);
   expect(fixture.responses()).toEqual([]);
 });
