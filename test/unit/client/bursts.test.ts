@@ -256,19 +256,24 @@ test.each(['continues', 'stops'])(
     for (const name of ['first', 'second', 'third']) await queue.push(name);
     const stop = new AbortController();
     const seen: string[] = [];
-    let puts: ReturnType<typeof startPuts> | undefined;
+    let resolvePuts: (started: ReturnType<typeof startPuts>) => void = () => {};
+    const puts = new Promise<ReturnType<typeof startPuts>>((resolve) => (resolvePuts = resolve));
+    let previous: Promise<unknown> = Promise.resolve();
     await queue.work(
       async (job) => {
-        puts ??= startPuts(db, store);
-        const { progress } = puts;
         const name = job.entry.text();
+        // The worker waits on a timer between the first two handlers, and an earlier burst could end by then.
+        if (name === 'second') resolvePuts(startPuts(db, store));
+        const { progress } = await puts;
         if (name === (worker === 'stops' ? 'second' : 'third')) stop.abort();
-        await job.done();
+        // One outcome at a time, so that the worker has room for a claim when it sends the second.
+        previous = previous.then(() => job.done());
+        await previous;
         seen.push(`${name} ${progress.applied < progress.length ? 'during' : 'after'}`);
       },
       { concurrency: 2, signal: stop.signal },
     );
-    await puts?.done;
+    await (await puts).done;
     expect(seen).toEqual(['first during', 'second during', ...(worker === 'stops' ? [] : ['third after'])]);
   },
 );
