@@ -9,7 +9,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
     .summary('Transfer leadership to another node')
     .description(
       'Transfer leadership to another node, for example before host maintenance. Requests are delayed by a few ' +
-        'milliseconds but do not fail. The transfer is rejected, and nothing changes, if the target is lagging, slow, ' +
+        'milliseconds. The transfer is rejected, and nothing changes, if the target is lagging, slow, ' +
         'recovering its data or unreachable, or if there is no other node. If the placement policy specifies leader zones, ' +
         'leadership returns to one of them.',
     )
