@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import { Deferred } from '../../../src/base/deferred.ts';
 import { HAS_DEADLINES } from '../../../src/client/arguments/has-deadlines.ts';
 import { keyText } from '../../../src/client/arguments/keys.ts';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
@@ -256,15 +257,14 @@ test.each(['continues', 'stops'])(
     for (const name of ['first', 'second', 'third']) await queue.push(name);
     const stop = new AbortController();
     const seen: string[] = [];
-    let resolvePuts: (started: ReturnType<typeof startPuts>) => void = () => {};
-    const puts = new Promise<ReturnType<typeof startPuts>>((resolve) => (resolvePuts = resolve));
+    const puts = new Deferred<ReturnType<typeof startPuts>>();
     let previous: Promise<unknown> = Promise.resolve();
     await queue.work(
       async (job) => {
         const name = job.entry.text();
         // The worker waits on a timer between the first two handlers, and an earlier burst could end by then.
-        if (name === 'second') resolvePuts(startPuts(db, store));
-        const { progress } = await puts;
+        if (name === 'second') puts.resolve(startPuts(db, store));
+        const { progress } = await puts.promise;
         if (name === (worker === 'stops' ? 'second' : 'third')) stop.abort();
         // One outcome at a time, so that the worker has room for a claim when it sends the second.
         previous = previous.then(() => job.done());
@@ -273,7 +273,7 @@ test.each(['continues', 'stops'])(
       },
       { concurrency: 2, signal: stop.signal },
     );
-    await (await puts).done;
+    await (await puts.promise).done;
     expect(seen).toEqual(['first during', 'second during', ...(worker === 'stops' ? [] : ['third after'])]);
   },
 );
