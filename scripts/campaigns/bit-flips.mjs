@@ -13,7 +13,7 @@
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 
 /**
- * @typedef {import('../../src/sim/disk/index.ts').DiskImage} DiskImage
+ * @typedef {import('../../test/simulator/disk/index.ts').DiskImage} DiskImage
  * @typedef {import('../../src/storage/index.ts').DataDirectory} DataDirectory
  * @typedef {import('../../src/storage/index.ts').LogStore} LogStore
  * @typedef {import('../../src/raft/contract/entry.ts').Entry} Entry
@@ -24,11 +24,11 @@ import { isDeepStrictEqual, parseArgs } from 'node:util';
 
 /** @template T @param {string} name @returns {Promise<T>} */
 const built = async (name) => await import(new URL(`../../dist/${name}`, import.meta.url).href);
-/** @type {typeof import('../../src/sim/disk/index.ts')} */
+/** @type {typeof import('../../test/simulator/disk/index.ts')} */
 const { SimulatedDisk } = await built('sim/disk/index.js');
-/** @type {typeof import('../../src/sim/kernel/kernel.ts')} */
+/** @type {typeof import('../../test/simulator/kernel/kernel.ts')} */
 const { Kernel } = await built('sim/kernel/kernel.js');
-/** @type {typeof import('../../src/sim/kernel/random.ts')} */
+/** @type {typeof import('../../test/simulator/kernel/random.ts')} */
 const { RandomSource } = await built('sim/kernel/random.js');
 /** @type {typeof import('../../src/storage/index.ts')} */
 const { openDataDirectory } = await built('storage/index.js');

@@ -11,8 +11,8 @@
 import { parseArgs } from 'node:util';
 
 /**
- * @typedef {import('../../src/sim/explore/index.ts').ExplorationScenario} Scenario
- * @typedef {import('../../src/sim/explore/index.ts').ExplorationReport} Report
+ * @typedef {import('../../test/simulator/explore/index.ts').ExplorationScenario} Scenario
+ * @typedef {import('../../test/simulator/explore/index.ts').ExplorationReport} Report
  */
 
 const MINUTE_MS = 60_000;
@@ -42,7 +42,7 @@ const {
   ...overrides
 } = Object.fromEntries(Object.entries(flags).map(([name, text]) => [name, parseCount(name, String(text))]));
 
-/** @type {typeof import('../../src/sim/explore/index.ts')} */
+/** @type {typeof import('../../test/simulator/explore/index.ts')} */
 const { explore, SCENARIOS } = await import(new URL('../../dist/sim/explore/index.js', import.meta.url).href);
 
 const selected = SCENARIOS.filter(({ name }) => wanted === undefined || name === wanted);

@@ -1,5 +1,5 @@
 /**
- * Applies the mutants of test/sim/mutants one at a time, and prints what finds each:
+ * Applies the mutants of test/simulator/mutants one at a time, and prints what finds each:
  * `npm run test:mutation -- [NAME...]`
  *
  *   NAME            only the mutants whose names begin with this; default: all
@@ -12,12 +12,12 @@
  */
 import { parseArgs } from 'node:util';
 
-import { MUTANTS } from '../../test/sim/mutants/mutants.mjs';
-import { Build } from '../../test/support/mutation/build.mjs';
-import { lineOf, MutationRunner, summaryOf } from '../../test/support/mutation/mutation-runner.mjs';
+import { MUTANTS } from '../../test/simulator/mutants/mutants.mjs';
+import { lineOf, MutationRunner, summaryOf } from '../../test/simulator/mutation/mutation-runner.mjs';
+import { Build } from '../../test/support/edited-build.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 
-/** @typedef {import('../../test/support/mutation/mutation-runner.mjs').Result} Result */
+/** @typedef {import('../../test/simulator/mutation/mutation-runner.mjs').Result} Result */
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -29,7 +29,8 @@ const { values, positionals } = parseArgs({
 });
 const budget = values.budget === undefined ? undefined : numberOf('--budget', values.budget);
 const unknown = positionals.find((start) => !MUTANTS.some(({ name }) => name.startsWith(start)));
-if (unknown !== undefined) throw new Error(`no mutant begins with "${unknown}"; test/sim/mutants lists them`);
+if (unknown !== undefined)
+  throw new Error(`no mutant begins with "${unknown}"; test/simulator/mutants lists them`);
 const mutants = MUTANTS.filter(
   ({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)),
 );

@@ -5,7 +5,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import type { ClientOperation } from '../../src/sim/linearizability/index.ts';
+import type { ClientOperation } from '../simulator/linearizability/index.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { FollowedRange } from '../support/etcd/followed-range.ts';
 import { RecordedClient } from '../support/etcd/recorded-client.ts';

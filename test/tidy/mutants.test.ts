@@ -5,10 +5,10 @@
 import { expect, test } from 'vitest';
 
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/mutants/canaries.mjs';
-import { editsOf } from '../sim/mutants/mutant.mjs';
-import { MUTANTS } from '../sim/mutants/mutants.mjs';
-import { type Edit, editedSources } from '../support/mutation/edits.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../simulator/mutants/canaries.mjs';
+import { editsOf } from '../simulator/mutants/mutant.mjs';
+import { MUTANTS } from '../simulator/mutants/mutants.mjs';
+import { type Edit, editedSources } from '../support/source-edits.mjs';
 import { paths } from './repository.ts';
 
 function complaints(where: string, edits: readonly Edit[]): readonly string[] {
@@ -24,7 +24,7 @@ test('the text that a mutant or the invented next version replaces occurs exactl
   expect(MUTANTS.length).toBeGreaterThan(100);
   expect([
     ...[...MUTANTS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((mutant) =>
-      complaints(`${mutant.name} in test/sim/mutants`, editsOf(mutant)),
+      complaints(`${mutant.name} in test/simulator/mutants`, editsOf(mutant)),
     ),
     ...complaints('test/process/upgrade/next-version.ts', NEXT_VERSION),
   ]).toEqual([]);

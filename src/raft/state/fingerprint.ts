@@ -3,7 +3,7 @@ import type { Millis } from '../../base/clock.ts';
 import type { Campaign, Leader, LeadershipTransfer, RaftState, RoleState } from './raft-state.ts';
 
 /**
- * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that
+ * Returns a node's Raft state as text, so that the model checker (test/simulator/explore) can recognize states that
  * it has already visited. Two nodes with equal fingerprints, logs and options react identically to all
  * further inputs, as long as no disk loses data. Times are relative to `now`, and ages are capped where they
  * no longer affect any decision.

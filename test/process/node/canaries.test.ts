@@ -3,11 +3,11 @@
 import type { TestContext } from 'vitest';
 import { expect, test } from 'vitest';
 
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/mutants/canaries.mjs';
-import { editsOf } from '../../sim/mutants/mutant.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../../simulator/mutants/canaries.mjs';
+import { editsOf } from '../../simulator/mutants/mutant.mjs';
+import { Build } from '../../support/edited-build.mjs';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { Build } from '../../support/mutation/build.mjs';
 import { powerCutAfterFakeSyncs } from '../../support/scenarios/machines.ts';
 import { leaderInboundBlocked, leaderIsolated } from '../../support/scenarios/partitions.ts';
 import type { RunOptions } from '../../support/scenarios/run-scenario.ts';

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
+import { Build } from '../../support/edited-build.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { Build } from '../../support/mutation/build.mjs';
 import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
 import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.mjs';
 import { NEXT_RELEASE, NEXT_VERSION, RELEASE } from './next-version.ts';

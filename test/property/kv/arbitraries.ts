@@ -19,10 +19,10 @@ import type {
   WriteOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
-import { RandomSource } from '../../../src/sim/kernel/random.ts';
-import { writeGeneratorsFor } from '../../../src/sim/model/operations.ts';
-import { ClientObservedState } from '../../../src/sim/workload/requests/client-observed-state.ts';
-import { createWriteSource } from '../../../src/sim/workload/requests/writes.ts';
+import { RandomSource } from '../../simulator/kernel/random.ts';
+import { writeGeneratorsFor } from '../../simulator/model/operations.ts';
+import { ClientObservedState } from '../../simulator/workload/requests/client-observed-state.ts';
+import { createWriteSource } from '../../simulator/workload/requests/writes.ts';
 
 /**
  * Few different bytes, so that keys often collide. They include the smallest and the largest byte, and

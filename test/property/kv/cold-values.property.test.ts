@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine, type StateCapture, type StateMachine } from '../../../src/kv/index.ts';
-import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
+import { MemoryBlocks } from '../../simulator/disk/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 import { stateStream } from '../../support/state-stream.ts';

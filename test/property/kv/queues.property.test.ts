@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { createStateMachine, type Operation, StateRestorer, type TxnStep } from '../../../src/kv/index.ts';
 import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
-import type { ModelState } from '../../../src/sim/model/state.ts';
+import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
 import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
 import { between, bytes, one, request, text } from '../../unit/kv/store.ts';

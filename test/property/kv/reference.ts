@@ -1,5 +1,5 @@
 /**
- * Runs the reference model (src/sim/model) beside a state machine under test. It adds no behavior: it keeps
+ * Runs the reference model (test/simulator/model) beside a state machine under test. It adds no behavior: it keeps
  * the current state, and computes from scratch the events and the digest that the state machine must have.
  */
 import type {
@@ -21,10 +21,10 @@ import {
   RecordHasher,
   SessionHasher,
 } from '../../../src/kv/digest/state-hash.ts';
-import type { ModelSessionLimits } from '../../../src/sim/model/operation-model.ts';
-import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
-import { stepRequest } from '../../../src/sim/model/requests.ts';
-import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
+import type { ModelSessionLimits } from '../../simulator/model/operation-model.ts';
+import { DEFAULT_CONTEXT } from '../../simulator/model/operation-model.ts';
+import { stepRequest } from '../../simulator/model/requests.ts';
+import type { KeyChange, ModelState } from '../../simulator/model/state.ts';
 import {
   advanceTime,
   EMPTY_STATE,
@@ -32,7 +32,7 @@ import {
   recordsAt,
   recordsInRange,
   textToBytes,
-} from '../../../src/sim/model/state.ts';
+} from '../../simulator/model/state.ts';
 import { request } from '../../unit/kv/store.ts';
 
 export class Reference {

@@ -12,7 +12,7 @@ import type {
 import type { CommittedRequest, PageLimits } from '../../../src/kv/contract/request.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { firstScanPage } from '../../../src/sim/model/reads.ts';
+import { firstScanPage } from '../../simulator/model/reads.ts';
 import { runs } from '../../support/runs.ts';
 import {
   anyKey,

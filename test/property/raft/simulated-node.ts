@@ -15,7 +15,7 @@ import {
   type RaftResult,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
-import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
+import type { Observation } from '../../simulator/invariants/model/invariant.ts';
 import type { Disk, Snapshot } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
 import { check, type Invariants } from './invariants.ts';

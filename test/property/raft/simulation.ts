@@ -5,7 +5,7 @@ import {
   type Message,
   type RaftResult,
 } from '../../../src/raft/index.ts';
-import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
+import type { Observation } from '../../simulator/invariants/model/invariant.ts';
 import { Disk, type Snapshot } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { type FaultProfile, optionsOf, randomFaultProfile } from './fault-profile.ts';

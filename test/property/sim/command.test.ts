@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { runSimCommand } from '../../../src/sim/command/command.ts';
+import { runSimCommand } from '../../simulator/command/command.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const LONG = { timeout: 900_000 };

@@ -6,9 +6,9 @@ import { describe, expect, test } from 'vitest';
 
 import { FORECAST_WINDOW_MS } from '../../../src/server/maintenance/space/disk-forecast.ts';
 import { mayGrowStore } from '../../../src/server/maintenance/space/pressure-tracker.ts';
-import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
-import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';
+import type { ClientOperation } from '../../simulator/linearizability/index.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
+import { DISK_RESERVE_BYTES } from '../../simulator/swarm/plan/heavy-load.ts';
 import { runs } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 

@@ -5,9 +5,9 @@
  */
 import { expect, test } from 'vitest';
 
-import type { FaultSpec } from '../../../src/sim/swarm/plan/faults.ts';
-import { generatePlan } from '../../../src/sim/swarm/plan/generate-plan.ts';
-import { runPlan } from '../../../src/sim/swarm/run-plan.ts';
+import type { FaultSpec } from '../../simulator/swarm/plan/faults.ts';
+import { generatePlan } from '../../simulator/swarm/plan/generate-plan.ts';
+import { runPlan } from '../../simulator/swarm/run-plan.ts';
 
 const SLOWEST = { heartbeatMs: 200, minElectionTimeoutMs: 800, maxElectionTimeoutMs: 1_600 };
 const FAULT_DURATION_MS = 12_000;

@@ -5,9 +5,9 @@
 import { expect, test } from 'vitest';
 
 import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/loop/leader/expirer.ts';
-import { MAX_LATENESS_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { MAX_LATENESS_MS } from '../../simulator/invariants/service/lease-expiry.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { allLinks, link } from '../../support/connectivity.ts';
 import { LinkedCluster, TIMING } from './connectivity/linked-cluster.ts';
 

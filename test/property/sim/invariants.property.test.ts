@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import type { MemberId } from '../../../src/raft/index.ts';
-import { Invariants } from '../../../src/sim/invariants/all-invariants.ts';
-import type { Observation, ObservationType } from '../../../src/sim/invariants/model/invariant.ts';
+import { Invariants } from '../../simulator/invariants/all-invariants.ts';
+import type { Observation, ObservationType } from '../../simulator/invariants/model/invariant.ts';
 import { report } from '../../support/report.ts';
 import { runs } from '../../support/runs.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 
 import { parsePlacement } from '../../../src/server/cluster/placement/check-placement.ts';
-import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { nodeNameOf } from '../../../src/wire/names/member-id.ts';
+import type { Observation } from '../../simulator/invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { allLinks } from '../../support/connectivity.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { isRuntimeReady } from '../../../src/server/node/describe-node.ts';
 import { notReadyReason } from '../../../src/server/status/readiness.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
 /** The leader waits five seconds for the former directory to come back. */

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 
 import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
-import type { Corruption } from '../../../src/sim/disk/corruption.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
+import type { Corruption } from '../../simulator/disk/corruption.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { runs } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { ALL, compact, remove } from '../../unit/kv/store.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { SortedMap } from '../../../src/sim/model/sorted-map.ts';
+import { SortedMap } from '../../simulator/model/sorted-map.ts';
 import { runs } from '../../support/runs.ts';
 
 const anyKey = fc.nat({ max: 40 }).map(String);

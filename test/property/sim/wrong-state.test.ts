@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 
 import type { CommittedRequest } from '../../../src/kv/index.ts';
-import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
+import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { runs } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 

@@ -11,7 +11,7 @@ import type {
   OperationResponse,
   StepResult,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { ClientOperation, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
+import type { ClientOperation, RecordedOutcome } from '../../simulator/linearizability/index.ts';
 import { EtcdConnection, Rejection } from './connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from './methods.ts';
 

@@ -10,10 +10,10 @@ import path from 'node:path';
 
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { Membership } from '../../../src/raft/contract/membership.ts';
-import type { CommittedEntry, CommittedLog } from '../../../src/sim/linearizability/index.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { openDataDirectory } from '../../../src/storage/index.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import type { CommittedEntry, CommittedLog } from '../../simulator/linearizability/index.ts';
 
 const MAX_READ_BYTES = 8 * 1024 * 1024;
 

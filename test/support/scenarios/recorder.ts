@@ -14,7 +14,7 @@ import type {
   History,
   RecordedOutcome,
   RecordedReadResponse,
-} from '../../../src/sim/linearizability/index.ts';
+} from '../../simulator/linearizability/index.ts';
 
 export type RecordedRequest =
   | { readonly type: 'write'; readonly operation: Operation }

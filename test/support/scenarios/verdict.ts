@@ -3,11 +3,11 @@
  * linearizability.
  */
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
-import { checkLinearizability } from '../../../src/sim/linearizability/index.ts';
-import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
-import { stepRequest } from '../../../src/sim/model/requests.ts';
-import { advanceTime, EMPTY_STATE } from '../../../src/sim/model/state.ts';
+import type { CommittedLog, History } from '../../simulator/linearizability/index.ts';
+import { checkLinearizability } from '../../simulator/linearizability/index.ts';
+import { DEFAULT_CONTEXT } from '../../simulator/model/operation-model.ts';
+import { stepRequest } from '../../simulator/model/requests.ts';
+import { advanceTime, EMPTY_STATE } from '../../simulator/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
 export function verifyHistory(history: History, log: CommittedLog): readonly string[] {

@@ -4,8 +4,8 @@
  */
 
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
-import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
-import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
+import { replayRevisions } from '../../simulator/invariants/service/watches.ts';
+import type { CommittedLog } from '../../simulator/linearizability/index.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/faultable-cluster.ts';
 import { watchMismatches } from '../watch-audit/mismatches.ts';

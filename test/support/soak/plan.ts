@@ -1,7 +1,7 @@
 /** Generates a scenario from a seed. */
 
-import type { RandomStream } from '../../../src/sim/kernel/random.ts';
-import { RandomSource } from '../../../src/sim/kernel/random.ts';
+import type { RandomStream } from '../../simulator/kernel/random.ts';
+import { RandomSource } from '../../simulator/kernel/random.ts';
 import type { Capabilities } from '../faults/faultable-cluster.ts';
 import type { FaultKind } from './faults.ts';
 import { FAULT_KINDS, faultOf } from './faults.ts';

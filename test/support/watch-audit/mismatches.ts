@@ -1,5 +1,5 @@
-import type { RevisionEvents, WatchHistory } from '../../../src/sim/invariants/service/watches.ts';
-import { findWatchMismatch } from '../../../src/sim/invariants/service/watches.ts';
+import type { RevisionEvents, WatchHistory } from '../../simulator/invariants/service/watches.ts';
+import { findWatchMismatch } from '../../simulator/invariants/service/watches.ts';
 
 /**
  * Returns one sentence for each event that was wrong, repeated, late or missing. If there is none, all were

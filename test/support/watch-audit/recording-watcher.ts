@@ -1,12 +1,12 @@
-/** A watch with the SDK that records its events for the checker (src/sim/invariants/service/watches.ts). */
+/** A watch with the SDK that records its events for the checker (test/simulator/invariants/service/watches.ts). */
 
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { WatchHistory, WatchNotification } from '../../../src/sim/invariants/service/watches.ts';
-import { formatEvents } from '../../../src/sim/invariants/service/watches.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WatchHistory, WatchNotification } from '../../simulator/invariants/service/watches.ts';
+import { formatEvents } from '../../simulator/invariants/service/watches.ts';
 import type { Database } from '../cluster.ts';
 import { waitFor } from '../harness/wait-for.mjs';
 import { shortened } from './shortened.ts';

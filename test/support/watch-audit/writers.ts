@@ -4,8 +4,8 @@
  * changed, without asking the nodes that serve the watches.
  */
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { RevisionEvents } from '../../../src/sim/invariants/service/watches.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { RevisionEvents } from '../../simulator/invariants/service/watches.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 

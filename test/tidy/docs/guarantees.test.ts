@@ -6,7 +6,7 @@ import { checkGuarantees, evidenceTable, findCitations } from './guarantees.ts';
 
 const BEHAVIOR = readText('docs/operate/node-behavior.md');
 const CLAIMS = `${readText('docs/reference/guarantees.md')}\n${BEHAVIOR.slice(BEHAVIOR.indexOf('## Host environment'))}`;
-const CITATIONS = findCitations([...codeFiles('src/sim'), ...codeFiles('test')]);
+const CITATIONS = findCitations([...codeFiles('test/simulator'), ...codeFiles('test')]);
 
 test('every guarantee has a unique ID that a test or invariant cites', () => {
   expect(checkGuarantees(CLAIMS, CITATIONS)).toEqual([]);
@@ -31,7 +31,7 @@ test.each([
   expect(checkGuarantees(page, citations)).toEqual([problem]);
 });
 
-test.each(['test/a.ts', 'src/sim/a.ts'])('a misplaced citation in %s is rejected', (path) => {
+test.each(['test/a.ts', 'test/simulator/a.ts'])('a misplaced citation in %s is rejected', (path) => {
   const citations = findCitations([{ path, text: "// Guarantees: A-1\nconst one = 'one';\n" }]);
   expect(checkGuarantees('[A-1] One.\n', citations)).toEqual([
     `${path}: A-1 is not directly above a test or invariant`,

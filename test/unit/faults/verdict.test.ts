@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 
 import type { OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type {
   CommittedLog,
   History,
   RecordedOutcome,
   RecordedWriteOperation,
-} from '../../../src/sim/linearizability/index.ts';
-import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+} from '../../simulator/linearizability/index.ts';
 import { auditLogs } from '../../support/scenarios/log-audit.ts';
 import { verifyHistory } from '../../support/scenarios/verdict.ts';
 

@@ -1,5 +1,5 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
+import { MemoryBlocks } from '../../simulator/disk/index.ts';
 import { put, Store } from './store.ts';
 
 export const KEY_COUNT = 10;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { createStateMachine, type Operation } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
+import { MemoryBlocks } from '../../simulator/disk/index.ts';
 import { ALL, bytes, increment, one, put, remove, request, SCAN, Store } from './store.ts';
 
 const VALUE = 'x'.repeat(1_000);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
+import { MemoryBlocks } from '../../simulator/disk/index.ts';
 import { ALL, bytes, compact, one, put, remove, SCAN, Store } from './store.ts';
 
 const KIB = 1_024;

@@ -16,9 +16,9 @@ import {
   type RaftOutput,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
-import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
+import type { Observation } from '../../simulator/invariants/model/invariant.ts';
 import type { SafetyChecker } from './safety-checker.ts';
 
 /** The environment of a node: it records and checks events, delivers messages and provides the time. */

@@ -1,12 +1,12 @@
 import type { DurableState, Entry, MemberId } from '../../../src/raft/index.ts';
-import { createClusterModel } from '../../../src/sim/invariants/all-invariants.ts';
-import { FsyncBeforeSend } from '../../../src/sim/invariants/disks/fsync-before-send.ts';
-import type { Invariant, Observation } from '../../../src/sim/invariants/model/invariant.ts';
-import { ElectionSafety } from '../../../src/sim/invariants/raft/election-safety.ts';
-import { LeaderAppendOnly } from '../../../src/sim/invariants/raft/leader-append-only.ts';
-import { LeaderCompleteness } from '../../../src/sim/invariants/raft/leader-completeness.ts';
-import { LogMatching } from '../../../src/sim/invariants/raft/log-matching.ts';
-import { StateMachineSafety } from '../../../src/sim/invariants/raft/state-machine-safety.ts';
+import { createClusterModel } from '../../simulator/invariants/all-invariants.ts';
+import { FsyncBeforeSend } from '../../simulator/invariants/disks/fsync-before-send.ts';
+import type { Invariant, Observation } from '../../simulator/invariants/model/invariant.ts';
+import { ElectionSafety } from '../../simulator/invariants/raft/election-safety.ts';
+import { LeaderAppendOnly } from '../../simulator/invariants/raft/leader-append-only.ts';
+import { LeaderCompleteness } from '../../simulator/invariants/raft/leader-completeness.ts';
+import { LogMatching } from '../../simulator/invariants/raft/log-matching.ts';
+import { StateMachineSafety } from '../../simulator/invariants/raft/state-machine-safety.ts';
 
 /**
  * Checks the five safety properties of the Raft paper's Figure 3 across the nodes of a cluster, with the

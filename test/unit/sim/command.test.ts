@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
 
-import { runSimCommand } from '../../../src/sim/command/command.ts';
-import { formatViolation, replayCommand } from '../../../src/sim/command/violation-report.ts';
-import { FAULT_KINDS, generatePlan, minimize, runPlan } from '../../../src/sim/index.ts';
+import { runSimCommand } from '../../simulator/command/command.ts';
+import { formatViolation, replayCommand } from '../../simulator/command/violation-report.ts';
+import { FAULT_KINDS, generatePlan, minimize, runPlan } from '../../simulator/index.ts';
 import { fakeIo } from '../cli/fake-io.ts';
 
 async function sim(line: string) {
@@ -11,7 +11,7 @@ async function sim(line: string) {
   return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
-vi.mock(import('../../../src/sim/index.ts'), { spy: true });
+vi.mock(import('../../simulator/index.ts'), { spy: true });
 
 describe('invalid arguments are a usage error that contains the valid ones', () => {
   test.each([

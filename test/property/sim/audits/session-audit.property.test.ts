@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { auditSessions } from '../../../../src/sim/audits/session-audit.ts';
+import { auditSessions } from '../../../simulator/audits/session-audit.ts';
 import { runs } from '../../../support/runs.ts';
 
 const INCREMENTS = 500;

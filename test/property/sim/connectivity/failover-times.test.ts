@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from 'vitest';
 
-import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
-import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
+import { HEALTHY_LINKS } from '../../../simulator/network/network-conditions.ts';
+import type { SimulatedNode } from '../../../simulator/node/simulated-node.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import { runs } from '../../../support/runs.ts';
 import { LinkedCluster } from './linked-cluster.ts';

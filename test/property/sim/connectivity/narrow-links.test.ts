@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 
-import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
+import type { SimulatedNode } from '../../../simulator/node/simulated-node.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 
 const BYTES_PER_MS = 1_250;

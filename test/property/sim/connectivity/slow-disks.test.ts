@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 
-import type { LatencyRange } from '../../../../src/sim/disk/index.ts';
+import type { LatencyRange } from '../../../simulator/disk/index.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 
 const DEFAULT = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };

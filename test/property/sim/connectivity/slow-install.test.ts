@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { HEALTHY_DISK } from '../../../../src/sim/disk/index.ts';
+import { HEALTHY_DISK } from '../../../simulator/disk/index.ts';
 import { allLinks } from '../../../support/connectivity.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 

@@ -1,13 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type {
-  Corruption,
-  DiskFaultKind,
-  DiskFaults,
-  DiskWriteStage,
-} from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
+import type { Corruption, DiskFaultKind, DiskFaults, DiskWriteStage } from '../../../simulator/disk/index.ts';
 import { runs } from '../../../support/runs.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { SnapshotFixture } from './snapshot-fixture.ts';

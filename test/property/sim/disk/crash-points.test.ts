@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { DiskFaults, DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
+import type { DiskFaults, DiskWriteStage, TerminationKind } from '../../../simulator/disk/index.ts';
 import { runs } from '../../../support/runs.ts';
 import { anyStep, EMPTY, type Step } from '../../storage/model.ts';
 import { StorageFixture } from './storage-fixture.ts';

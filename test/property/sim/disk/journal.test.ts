@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { type DiskChange, DiskImage } from '../../../../src/sim/disk/image.ts';
-import { UndoJournal } from '../../../../src/sim/disk/journal.ts';
-import { keyText, OrderedRecords } from '../../../../src/sim/disk/ordered-records.ts';
+import { type DiskChange, DiskImage } from '../../../simulator/disk/image.ts';
+import { UndoJournal } from '../../../simulator/disk/journal.ts';
+import { keyText, OrderedRecords } from '../../../simulator/disk/ordered-records.ts';
 
 const anyKey = fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 });
 const anyBytes = fc.uint8Array({ minLength: 1, maxLength: 6 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { TerminationKind } from '../../../../src/sim/disk/index.ts';
+import type { TerminationKind } from '../../../simulator/disk/index.ts';
 import { fetchSnapshot, idAt, makeSnapshot, snapshotAt } from '../../../unit/storage/snapshot-calls.ts';
 import { StorageFixture } from './storage-fixture.ts';
 

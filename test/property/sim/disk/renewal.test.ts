@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
+import type { DiskWriteStage, TerminationKind } from '../../../simulator/disk/index.ts';
 import { StorageFixture } from './storage-fixture.ts';
 
 /** A directory with a log of three entries, of a cluster with three nodes. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
+import type { DiskWriteStage, TerminationKind } from '../../../simulator/disk/index.ts';
 import { runs } from '../../../support/runs.ts';
 import { afterCompaction, anyStep, type Model } from '../../storage/model.ts';
 import { type Action, SnapshotFixture } from './snapshot-fixture.ts';

@@ -1,14 +1,14 @@
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
+import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
+import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
 import {
   type DiskWriteStage,
   type ProcessDisk,
   SimulatedDisk,
   type TerminationKind,
-} from '../../../../src/sim/disk/index.ts';
-import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
-import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
+} from '../../../simulator/disk/index.ts';
+import { Kernel } from '../../../simulator/kernel/kernel.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
 import { MEMBERS, readWholeLog } from '../../../unit/storage/log-calls.ts';
 import { apply, EMPTY, lastOf, type Model, modelOf, type Step, writeFor } from '../../storage/model.ts';
 

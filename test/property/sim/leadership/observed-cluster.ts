@@ -3,10 +3,10 @@ import { describe } from 'vitest';
 
 import { parsePlacement } from '../../../../src/server/cluster/placement/check-placement.ts';
 import type { TransferOutcome } from '../../../../src/server/runtime/contract/loop-types.ts';
-import { HEALTHY_DISK } from '../../../../src/sim/disk/index.ts';
-import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
-import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { nodeNameOf } from '../../../../src/wire/names/member-id.ts';
+import { HEALTHY_DISK } from '../../../simulator/disk/index.ts';
+import type { Observation } from '../../../simulator/invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../../simulator/node/simulated-node.ts';
 import { FRESH_SEED } from '../../../support/runs.ts';
 import { median } from '../../../support/trials/figures.mjs';
 import { LinkedCluster } from '../connectivity/linked-cluster.ts';

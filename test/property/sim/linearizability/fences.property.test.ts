@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 
 import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
-import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
-import { fencedExecution, unknownOutcomeFenceExecution } from '../../../support/histories/execution.ts';
+import { fencedExecution, unknownOutcomeFenceExecution } from '../../../simulator/histories/execution.ts';
+import type { ClientOperation, CommittedEntry } from '../../../simulator/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
 import { runs } from '../../../support/runs.ts';
 
 it('both checkers accept the decisions of the state machine about fenced writes', () => {

@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import {
   anyExecution,
   leasedExecution,
   recordedLeaseExecution,
   singleKeyExecution,
-} from '../../../support/histories/execution.ts';
+} from '../../../simulator/histories/execution.ts';
+import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
 import { runs } from '../../../support/runs.ts';
 
 it('both checkers accept the history of operations that were executed one after the other', () => {

@@ -1,27 +1,27 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { History } from '../../../../src/sim/linearizability/index.ts';
-import {
-  checkBlackBox,
-  checkLinearizability,
-  checkReplay,
-} from '../../../../src/sim/linearizability/index.ts';
-import { syntheticLeaseRevokes } from '../../../../src/sim/linearizability/lease-ends.ts';
-import type { StoreModel } from '../../../../src/sim/linearizability/models/store.ts';
-import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
-import { withoutLease } from '../../../../src/sim/model/leases.ts';
-import { isLinearizable } from '../../../support/histories/brute-force.ts';
-import type { Execution } from '../../../support/histories/execution.ts';
+import { isLinearizable } from '../../../simulator/histories/brute-force.ts';
+import type { Execution } from '../../../simulator/histories/execution.ts';
 import {
   anyExecution,
   knownOutcomeExecution,
   LEASES,
   leasedExecution,
   singleKeyExecution,
-} from '../../../support/histories/execution.ts';
-import type { Mutation } from '../../../support/histories/mutations.ts';
-import { MUTATION_NAMES, mutate } from '../../../support/histories/mutations.ts';
+} from '../../../simulator/histories/execution.ts';
+import type { Mutation } from '../../../simulator/histories/mutations.ts';
+import { MUTATION_NAMES, mutate } from '../../../simulator/histories/mutations.ts';
+import type { History } from '../../../simulator/linearizability/index.ts';
+import {
+  checkBlackBox,
+  checkLinearizability,
+  checkReplay,
+} from '../../../simulator/linearizability/index.ts';
+import { syntheticLeaseRevokes } from '../../../simulator/linearizability/lease-ends.ts';
+import type { StoreModel } from '../../../simulator/linearizability/models/store.ts';
+import { storeCall, storeModel } from '../../../simulator/linearizability/models/store.ts';
+import { withoutLease } from '../../../simulator/model/leases.ts';
 import { runs } from '../../../support/runs.ts';
 
 const KEYS = ['a', 'b', 'c'];

@@ -5,10 +5,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
-import { registerModel, searchLinearization } from '../../../../src/sim/linearizability/index.ts';
-import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
-import { isLinearizable } from '../../../support/histories/brute-force.ts';
+import { isLinearizable } from '../../../simulator/histories/brute-force.ts';
+import type { TimedCall } from '../../../simulator/linearizability/index.ts';
+import { registerModel, searchLinearization } from '../../../simulator/linearizability/index.ts';
+import type { RegisterInput, RegisterOutput } from '../../../simulator/linearizability/models/register.ts';
 import { runs } from '../../../support/runs.ts';
 
 type RegisterCall = TimedCall<RegisterInput, RegisterOutput>;

@@ -12,14 +12,14 @@ import type {
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
-import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
-import { ClientObservedState } from '../../../../src/sim/workload/requests/client-observed-state.ts';
-import { generateOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
+import type { ClientOperation, CommittedEntry } from '../../../simulator/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
+import { ClientObservedState } from '../../../simulator/workload/requests/client-observed-state.ts';
+import { generateOperation } from '../../../simulator/workload/requests/operations.ts';
 
 interface Recorded {
   readonly history: readonly ClientOperation[];

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
 import type { LocalNode } from '../../harness/local-node.mjs';
 import { waitFor } from '../../harness/wait-for.mjs';
 import { type FaultKind, faultOf, traceIn } from '../faults.ts';

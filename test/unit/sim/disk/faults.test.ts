@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { DiskFaults } from '../../../../src/sim/disk/index.ts';
-import { DISK_FAULT_KINDS } from '../../../../src/sim/disk/index.ts';
+import type { DiskFaults } from '../../../simulator/disk/index.ts';
+import { DISK_FAULT_KINDS } from '../../../simulator/disk/index.ts';
 import { DiskFixture, type Fixture, textOf } from './disk-fixture.ts';
 
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);

@@ -1,6 +1,6 @@
 import { assert, describe, expect, test } from 'vitest';
 
-import { type ExplorationBounds, explore, SCENARIOS } from '../../../../src/sim/explore/index.ts';
+import { type ExplorationBounds, explore, SCENARIOS } from '../../../simulator/explore/index.ts';
 
 const NOTHING_ELSE: ExplorationBounds = {
   nodes: 3,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { Message } from '../../../../src/raft/index.ts';
+import { nodeId } from '../../../property/raft/ids.ts';
 import {
   checkCommit,
   checkDurableBeforeSend,
@@ -9,10 +10,9 @@ import {
   checkLogMatching,
   checkRead,
   EMPTY_HISTORY,
-} from '../../../../src/sim/explore/invariants.ts';
-import type { NodeState } from '../../../../src/sim/explore/states.ts';
-import { EMPTY_DISK } from '../../../../src/sim/explore/states.ts';
-import { nodeId } from '../../../property/raft/ids.ts';
+} from '../../../simulator/explore/invariants.ts';
+import type { NodeState } from '../../../simulator/explore/states.ts';
+import { EMPTY_DISK } from '../../../simulator/explore/states.ts';
 
 const A = nodeId('nodeA');
 const B = nodeId('nodeB');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { explore, SCENARIOS } from '../../../../src/sim/explore/index.ts';
+import { explore, SCENARIOS } from '../../../simulator/explore/index.ts';
 
 for (const scenario of SCENARIOS) {
   test(`the setup of ${scenario.name} runs on the Raft core`, () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { Availability } from '../../../../src/sim/invariants/service/availability.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
+import { Availability } from '../../../simulator/invariants/service/availability.ts';
 
 const A = asMemberId('n1');
 const B = asMemberId('n2');

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import type { Entry } from '../../../../src/raft/index.ts';
-import { BoundedStaleness } from '../../../../src/sim/invariants/service/bounded-staleness.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
+import { BoundedStaleness } from '../../../simulator/invariants/service/bounded-staleness.ts';
 
 const entry = (index: number): Entry => ({ index, term: 1, kind: 'command', data: new Uint8Array(0) });
 

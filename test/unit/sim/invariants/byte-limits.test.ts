@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
-import { checkByteLimits } from '../../../../src/sim/invariants/service/byte-limits.ts';
+import { checkByteLimits } from '../../../simulator/invariants/service/byte-limits.ts';
 import { request } from '../../kv/store.ts';
 
 const LOG = [

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 
 import type { MemberId, Membership } from '../../../../src/raft/index.ts';
-import { createClusterModel } from '../../../../src/sim/invariants/all-invariants.ts';
-import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
-import { CaughtUpVoters } from '../../../../src/sim/invariants/raft/caught-up-voters.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
+import { createClusterModel } from '../../../simulator/invariants/all-invariants.ts';
+import type { Observation } from '../../../simulator/invariants/model/invariant.ts';
+import { CaughtUpVoters } from '../../../simulator/invariants/raft/caught-up-voters.ts';
 import { History, VOTERS } from './history.ts';
 
 const N4: MemberId = nodeId('n4');

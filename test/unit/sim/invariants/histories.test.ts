@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 
-import { ClusterCreation } from '../../../../src/sim/invariants/histories/cluster-creation.ts';
+import { ClusterCreation } from '../../../simulator/invariants/histories/cluster-creation.ts';
 import {
   CommittedEntriesPreserved,
   SINGLE_HISTORY_INVARIANT,
-} from '../../../../src/sim/invariants/histories/committed-entries-preserved.ts';
-import { PreviousEntryConsistency } from '../../../../src/sim/invariants/histories/previous-entry-consistency.ts';
-import type { Invariant } from '../../../../src/sim/invariants/model/invariant.ts';
+} from '../../../simulator/invariants/histories/committed-entries-preserved.ts';
+import { PreviousEntryConsistency } from '../../../simulator/invariants/histories/previous-entry-consistency.ts';
+import type { Invariant } from '../../../simulator/invariants/model/invariant.ts';
 import { History } from './history.ts';
 
 function judged(invariant: Invariant, { observations }: History): () => void {

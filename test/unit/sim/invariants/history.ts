@@ -9,8 +9,8 @@ import type {
   Role,
   TermRun,
 } from '../../../../src/raft/index.ts';
-import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
+import type { Observation } from '../../../simulator/invariants/model/invariant.ts';
 
 export const VOTERS: readonly MemberId[] = ['n1', 'n2', 'n3'].map(nodeId);
 

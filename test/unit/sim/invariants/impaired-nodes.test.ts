@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest';
 import {
   ANY_NODE,
   ImpairedAvailability,
-} from '../../../../src/sim/invariants/service/impaired-availability.ts';
+} from '../../../simulator/invariants/service/impaired-availability.ts';
 import {
   checkAbandonedLease,
   checkRegisteredKey,
   DiskHangs,
-} from '../../../../src/sim/invariants/service/impaired-leases.ts';
+} from '../../../simulator/invariants/service/impaired-leases.ts';
 
 const ELECTION_TIMEOUT_MS = 600;
 const LED = { term: 3, hasLeader: true };

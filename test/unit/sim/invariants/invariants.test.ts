@@ -4,8 +4,8 @@ import {
   createClusterModel,
   createInvariants,
   Invariants,
-} from '../../../../src/sim/invariants/all-invariants.ts';
-import { InvariantViolation, type Observation } from '../../../../src/sim/invariants/model/invariant.ts';
+} from '../../../simulator/invariants/all-invariants.ts';
+import { InvariantViolation, type Observation } from '../../../simulator/invariants/model/invariant.ts';
 import { COMMIT_CASES } from './commit-cases.ts';
 import { DISK_CASES } from './disk-cases.ts';
 import { ELECTION_CASES } from './election-cases.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { ProposedEntry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
-import { checkLeaseExpiry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
+import type { ProposedEntry } from '../../../simulator/invariants/service/lease-expiry.ts';
+import { checkLeaseExpiry } from '../../../simulator/invariants/service/lease-expiry.ts';
 import { request } from '../../kv/store.ts';
 
 const TTL_MS = 1_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { Liveness, livenessOptions } from '../../../../src/sim/invariants/service/liveness.ts';
+import { Liveness, livenessOptions } from '../../../simulator/invariants/service/liveness.ts';
 import { History, VOTERS } from './history.ts';
 import { allStart } from './invariant-case.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { LockChecker } from '../../../../src/sim/invariants/service/locks.ts';
+import { LockChecker } from '../../../simulator/invariants/service/locks.ts';
 
 const newBook = (): LockChecker => new LockChecker(() => 7);
 

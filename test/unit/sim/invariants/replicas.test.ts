@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
-import { checkReplicas } from '../../../../src/sim/invariants/service/replicas.ts';
-import type { CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
+import { checkReplicas } from '../../../simulator/invariants/service/replicas.ts';
+import type { CommittedEntry } from '../../../simulator/linearizability/index.ts';
 import { ALL, compact, put, remove, request } from '../../kv/store.ts';
 
 /** A log with one operation per entry, from index 2 on, because the first entry is the no-op of a leader. */

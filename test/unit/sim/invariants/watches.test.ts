@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
-import type { TimedEntry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
-import type { WatchHistory, WatchNotification } from '../../../../src/sim/invariants/service/watches.ts';
-import { checkWatches, formatEvents } from '../../../../src/sim/invariants/service/watches.ts';
+import type { TimedEntry } from '../../../simulator/invariants/service/lease-expiry.ts';
+import type { WatchHistory, WatchNotification } from '../../../simulator/invariants/service/watches.ts';
+import { checkWatches, formatEvents } from '../../../simulator/invariants/service/watches.ts';
 import { ALL, bytes, compact, one, put, remove, request } from '../../kv/store.ts';
 
 const entry = (index: number, ...operations: readonly Operation[]): TimedEntry => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
+import { Kernel } from '../../../simulator/kernel/kernel.ts';
 
 describe('events', () => {
   test('run in the order of their times, and simultaneous ones in the order in which they were scheduled', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 
-import type { RandomStream } from '../../../../src/sim/kernel/random.ts';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
+import type { RandomStream } from '../../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { TraceHash } from '../../../simulator/kernel/trace-hash.ts';
 
 function draws(stream: RandomStream, count = 100): readonly number[] {
   return Array.from({ length: count }, () => stream.uint32());

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import type { Operation, PutOperation } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { sameOperation } from '../../../../src/sim/linearizability/history/compare.ts';
+import { sameOperation } from '../../../simulator/linearizability/history/compare.ts';
 import { bytes } from '../../kv/store.ts';
 
 const plain = {

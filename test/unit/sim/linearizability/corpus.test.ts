@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
+import { BAD_HISTORIES } from '../../../simulator/histories/all.ts';
+import { parseDrawing } from '../../../simulator/histories/notation.ts';
 import {
   checkBlackBox,
   checkLinearizability,
   checkReplay,
-} from '../../../../src/sim/linearizability/index.ts';
-import { BAD_HISTORIES } from '../../../support/histories/all.ts';
-import { parseDrawing } from '../../../support/histories/notation.ts';
+} from '../../../simulator/linearizability/index.ts';
 
 const withLog = BAD_HISTORIES.filter(({ seenBy }) => seenBy !== 'search');
 

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 
 import type { KvRecord, Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../../src/kv/contract/request.ts';
-import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
-import { checkBlackBox, checkReplay } from '../../../../src/sim/linearizability/index.ts';
-import { linearizationRankOfWrite } from '../../../../src/sim/linearizability/replay/replay-log.ts';
-import type { ResolvedHistory } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
-import { resolveUnknownWrites } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
+import type { ClientOperation, CommittedEntry } from '../../../simulator/linearizability/index.ts';
+import { checkBlackBox, checkReplay } from '../../../simulator/linearizability/index.ts';
+import { linearizationRankOfWrite } from '../../../simulator/linearizability/replay/replay-log.ts';
+import type { ResolvedHistory } from '../../../simulator/linearizability/resolve-unknown-writes.ts';
+import { resolveUnknownWrites } from '../../../simulator/linearizability/resolve-unknown-writes.ts';
 import { bytes, put, request } from '../../kv/store.ts';
 
 const LEASE = 7n;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import type { History } from '../../../../src/sim/linearizability/index.ts';
-import { checkReplay } from '../../../../src/sim/linearizability/index.ts';
-import { resolveUnknownWrites } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
-import { parseDrawing } from '../../../support/histories/notation.ts';
+import { parseDrawing } from '../../../simulator/histories/notation.ts';
+import type { History } from '../../../simulator/linearizability/index.ts';
+import { checkReplay } from '../../../simulator/linearizability/index.ts';
+import { resolveUnknownWrites } from '../../../simulator/linearizability/resolve-unknown-writes.ts';
 
 /** Returns the history for the order checker, with unknown results resolved from the log. */
 function settled(drawing: string): History {

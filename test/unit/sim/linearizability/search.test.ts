@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
-import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
+import type { TimedCall } from '../../../simulator/linearizability/index.ts';
 import {
   counterModel,
   registerModel,
   searchLinearization,
-} from '../../../../src/sim/linearizability/index.ts';
-import type { CounterInput } from '../../../../src/sim/linearizability/models/counter.ts';
-import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
-import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
+} from '../../../simulator/linearizability/index.ts';
+import type { CounterInput } from '../../../simulator/linearizability/models/counter.ts';
+import type { RegisterInput, RegisterOutput } from '../../../simulator/linearizability/models/register.ts';
+import type { VisitedCache } from '../../../simulator/linearizability/visited.ts';
 
 type RegisterCall = TimedCall<RegisterInput, RegisterOutput>;
 

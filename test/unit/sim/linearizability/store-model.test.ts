@@ -7,10 +7,10 @@ import type {
   QueryResult,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
-import { NOT_RECORDED } from '../../../../src/sim/linearizability/index.ts';
-import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
-import type { ModelState } from '../../../../src/sim/model/state.ts';
+import type { ClientOperation } from '../../../simulator/linearizability/index.ts';
+import { NOT_RECORDED } from '../../../simulator/linearizability/index.ts';
+import { storeCall, storeModel } from '../../../simulator/linearizability/models/store.ts';
+import type { ModelState } from '../../../simulator/model/state.ts';
 import { bytes } from '../../kv/store.ts';
 
 const model = storeModel({ keys: ['x'], leases: [], granted: new Set() });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 
-import type { History } from '../../../../src/sim/linearizability/index.ts';
+import { parseDrawing } from '../../../simulator/histories/notation.ts';
+import type { History } from '../../../simulator/linearizability/index.ts';
 import {
   checkBlackBox,
   checkLinearizability,
   checkReplay,
   MalformedHistory,
-} from '../../../../src/sim/linearizability/index.ts';
-import { parseDrawing } from '../../../support/histories/notation.ts';
+} from '../../../simulator/linearizability/index.ts';
 
 describe('a rejected history', () => {
   it('is reported with the key, the shortest illegal prefix, the longest valid order and the call that does not fit', () => {

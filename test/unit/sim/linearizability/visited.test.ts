@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
-import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
-import { ExactVisitedCache, HashedVisitedCache } from '../../../../src/sim/linearizability/visited.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
+import type { TimedCall } from '../../../simulator/linearizability/index.ts';
+import type { VisitedCache } from '../../../simulator/linearizability/visited.ts';
+import { ExactVisitedCache, HashedVisitedCache } from '../../../simulator/linearizability/visited.ts';
 
 const CALLS = 12;
 

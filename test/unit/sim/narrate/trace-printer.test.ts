@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { TracePrinter } from '../../../../src/sim/narrate/trace-printer.ts';
+import { TracePrinter } from '../../../simulator/narrate/trace-printer.ts';
 import { History } from '../invariants/history.ts';
 import { allStart } from '../invariants/invariant-case.ts';
 

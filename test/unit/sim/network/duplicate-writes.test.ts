@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 
-import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
-import { WriteDuplicator } from '../../../../src/sim/network/duplicate-writes.ts';
-import { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
-import { ClientHost } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import {
   decodeClientFrame,
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
+import { Kernel } from '../../../simulator/kernel/kernel.ts';
+import { WriteDuplicator } from '../../../simulator/network/duplicate-writes.ts';
+import { SimulatedSocket } from '../../../simulator/network/simulated-socket.ts';
+import { ClientHost } from '../../../simulator/workload/recording/simulated-client.ts';
 
 const NOWHERE = { transmit: () => {}, runLater: () => {}, removeSocket: () => {} };
 const LIMITS = { maxFrameBytes: 1 << 20 };

@@ -1,14 +1,14 @@
 /** Two hosts and a listener, with the received messages. */
 
-import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
-import type { ListeningPort } from '../../../../src/sim/network/network.ts';
-import { Network } from '../../../../src/sim/network/network.ts';
-import { NetworkConditions } from '../../../../src/sim/network/network-conditions.ts';
-import type { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
+import { Kernel } from '../../../simulator/kernel/kernel.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { TraceHash } from '../../../simulator/kernel/trace-hash.ts';
+import type { ListeningPort } from '../../../simulator/network/network.ts';
+import { Network } from '../../../simulator/network/network.ts';
+import { NetworkConditions } from '../../../simulator/network/network-conditions.ts';
+import type { SimulatedSocket } from '../../../simulator/network/simulated-socket.ts';
 
 export class Resident {
   readonly host: string;

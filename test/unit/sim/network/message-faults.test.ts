@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import type { MessageFaults } from '../../../../src/sim/network/network-conditions.ts';
-import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
+import type { MessageFaults } from '../../../simulator/network/network-conditions.ts';
+import { HEALTHY_LINKS } from '../../../simulator/network/network-conditions.ts';
 import { NetworkFixture, PING, raftFrame } from './fixture.ts';
 
 const NONE: MessageFaults = HEALTHY_LINKS.messages;

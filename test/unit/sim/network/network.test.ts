@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
+import { HEALTHY_LINKS } from '../../../simulator/network/network-conditions.ts';
 import { frame, NetworkFixture, PING, Resident } from './fixture.ts';
 
 const A_TO_B = { from: 'a', to: 'b' };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { maxClockGainMs, maxClockLossMs } from '../../../../src/sim/swarm/plan/clock-drift.ts';
-import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
+import { maxClockGainMs, maxClockLossMs } from '../../../simulator/swarm/plan/clock-drift.ts';
+import type { ScheduledFault } from '../../../simulator/swarm/plan/faults.ts';
 
 const timing = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };
 const rounding = maxClockGainMs({ faults: [], timing }, 0, 1_000);

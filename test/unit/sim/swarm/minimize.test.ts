@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { InvariantViolation } from '../../../../src/sim/invariants/model/invariant.ts';
-import { failureSignature, minimize, withFaults } from '../../../../src/sim/swarm/minimize.ts';
-import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
-import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
+import { InvariantViolation } from '../../../simulator/invariants/model/invariant.ts';
+import { failureSignature, minimize, withFaults } from '../../../simulator/swarm/minimize.ts';
+import { generatePlan } from '../../../simulator/swarm/plan/generate-plan.ts';
+import type { RunPlan } from '../../../simulator/swarm/plan/plan.ts';
 
 const plan = generatePlan(11);
 const held = new InvariantViolation('another invariant', null, 0, 'of no matter');

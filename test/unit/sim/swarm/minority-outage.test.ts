@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
-import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
-import { withMinorityOutage } from '../../../../src/sim/swarm/plan/minority-outage.ts';
+import { RandomSource } from '../../../simulator/kernel/random.ts';
+import type { ScheduledFault } from '../../../simulator/swarm/plan/faults.ts';
+import { withMinorityOutage } from '../../../simulator/swarm/plan/minority-outage.ts';
 
 const CLUSTER = {
   size: 5,

@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 
-import { maxWriteMs } from '../../../../src/sim/swarm/plan/fault-effects.ts';
-import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
-import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
-import { EXTRA_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
-import { LIFECYCLE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
-import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
-import { ZONE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
-import { HEAVY_LOAD_FAULT_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
-import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
-import { REGRESSIONS } from '../../../sim/regressions.ts';
+import { REGRESSIONS } from '../../../simulator/regressions.ts';
+import { maxWriteMs } from '../../../simulator/swarm/plan/fault-effects.ts';
+import type { ScheduledFault } from '../../../simulator/swarm/plan/faults.ts';
+import { FAULT_KINDS } from '../../../simulator/swarm/plan/faults.ts';
+import { EXTRA_FAULT_KINDS } from '../../../simulator/swarm/plan/generate-extra-faults.ts';
+import { LIFECYCLE_FAULT_KINDS } from '../../../simulator/swarm/plan/generate-lifecycle-faults.ts';
+import { generatePlan } from '../../../simulator/swarm/plan/generate-plan.ts';
+import { ZONE_FAULT_KINDS } from '../../../simulator/swarm/plan/generate-zones.ts';
+import { HEAVY_LOAD_FAULT_KINDS } from '../../../simulator/swarm/plan/heavy-load.ts';
+import type { RunPlan } from '../../../simulator/swarm/plan/plan.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 /** The kinds that a seed can get without `--faults`. */

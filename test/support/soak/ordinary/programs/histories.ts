@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { type ClientOperation, checkBlackBox } from '../../../../../src/sim/linearizability/index.ts';
+import { type ClientOperation, checkBlackBox } from '../../../../simulator/linearizability/index.ts';
 import { hasResponse, Recorder } from '../../../scenarios/recorder.ts';
 import { USUAL_LOAD, Workload } from '../../../scenarios/workload.ts';
 import { check, done, Program, send } from './program.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
-import { MemoryBlocks } from '../../../../../src/sim/disk/index.ts';
+import { MemoryBlocks } from '../../../../simulator/disk/index.ts';
 import { bytes, put } from '../../../kv/store.ts';
 import { LoopFixture, write } from '../loop-fixture.ts';
 

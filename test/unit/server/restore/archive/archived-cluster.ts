@@ -14,11 +14,11 @@ import {
   loadRestorePoint,
   type RestoreTarget,
 } from '../../../../../src/server/restore/archive/restore-point.ts';
-import { MemoryArchiveDirectory } from '../../../../../src/sim/disk/memory-archive-directory.ts';
 import type { SnapshotManifest } from '../../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../../src/wire/errors.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import { MemoryArchiveDirectory } from '../../../../simulator/disk/memory-archive-directory.ts';
 import { ALL, put, request, Store } from '../../../kv/store.ts';
 import { idAt, metadataAt } from '../../../storage/snapshot-calls.ts';
 

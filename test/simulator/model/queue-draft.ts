@@ -1,0 +1,193 @@
+/**
+ * The moves of jobs in the reference model. It shares only the format of the records with the state machine.
+ */
+import {
+  ABANDONED_ERROR,
+  DEFAULT_RETRY,
+  type JobFailure,
+  type JobState,
+  MAX_STATE_BYTES,
+  MAX_WORKER_STATE_BYTES,
+  parseJobState,
+  parseQueueKey,
+  parseStoredJobId,
+  parseWorkerState,
+  workerIdOf,
+} from '../../../src/ops/queue-records.ts';
+import { MAX_JOBS_PER_TAKE, WAKE_TIMEOUT_MS } from '../../../src/ops/queues.ts';
+import type { Bytes, KvRecord } from '../../../src/ops/records.ts';
+import {
+  bytesToText,
+  type ModelState,
+  NO_LEASE,
+  nextRevision,
+  prefixSpan,
+  textToBytes,
+  withoutRecords,
+  withRecord,
+} from './state.ts';
+
+/** Collects the changes of one operation to queues, which all get the same revision. */
+export class QueueDraft {
+  readonly #before: ModelState;
+  #state: ModelState;
+  /** How many workers each queue has to wake. */
+  readonly #wakes = new Map<string, number>();
+
+  constructor(before: ModelState) {
+    this.#before = before;
+    this.#state = { ...before, txnRevision: nextRevision(before) };
+  }
+
+  get(key: string): KvRecord | undefined {
+    return this.#state.records.get(key);
+  }
+
+  /** Returns what follows `prefix` in each key that begins with it. */
+  ids(prefix: string): string[] {
+    const records = this.#state.records.values(prefix, prefixSpan(prefix).end);
+    return records.map(({ key }) => bytesToText(key).slice(prefix.length));
+  }
+
+  text(key: string): string {
+    const value = this.get(key)?.value;
+    const maxBytes = parseQueueKey(key)?.dir === 'worker' ? MAX_WORKER_STATE_BYTES : MAX_STATE_BYTES;
+    return value === undefined || value.length > maxBytes ? '' : utf8Text(value);
+  }
+
+  job(key: string): JobState {
+    return parseJobState(this.text(key));
+  }
+
+  put(key: string, value: Bytes, lease = NO_LEASE, deadlineMs?: number): void {
+    this.#state = withRecord(this.#state, textToBytes(key), value, lease, deadlineMs);
+  }
+
+  /** Puts a key that neither exists, nor existed before the operation. */
+  create(key: string, value: Bytes, lease = NO_LEASE, deadlineMs?: number): void {
+    if (!this.#before.records.has(key) && !this.#state.records.has(key)) {
+      this.put(key, value, lease, deadlineMs);
+    }
+  }
+
+  delete(key: string): void {
+    const record = this.get(key);
+    if (record !== undefined) this.#state = withoutRecords(this.#state, [record]);
+  }
+
+  wake(queue: string, count: number): void {
+    this.#wakes.set(queue, (this.#wakes.get(queue) ?? 0) + count);
+  }
+
+  schedule(queue: string, id: string, job: JobState, delayMs: number): void {
+    const dueAtMs = this.#state.clusterTimeMs + (delayMs > 0 ? delayMs + 1 : 0);
+    const value = jsonBytes({ ...job, dueAtMs });
+    if (delayMs > 0) return this.create(`${queue}delayed/${id}`, value, NO_LEASE, dueAtMs);
+    this.enqueue(queue, id, { ...job, dueAtMs });
+  }
+
+  enqueue(queue: string, id: string, job: JobState): void {
+    this.create(`${queue}${job.runsAlone ? 'suspect' : 'waiting'}/${id}`, jsonBytes(job));
+    this.wake(queue, 1);
+  }
+
+  hasJob(queue: string, id: string): boolean {
+    return parseStoredJobId(id) !== null && this.get(`${queue}item/${id}`) !== undefined;
+  }
+
+  /** Deletes all that a job has besides its state. A reservation with a deadline expires by itself. */
+  deleteJob(queue: string, id: string): void {
+    this.delete(`${queue}item/${id}`);
+    const link = this.get(`${queue}dedupId/${id}`);
+    if (link === undefined) return;
+    const dedup = `${queue}dedup/${bytesToText(link.value)}`;
+    if (this.text(dedup) === id && this.get(dedup)?.deadlineMs === undefined) this.delete(dedup);
+    this.delete(`${queue}dedupId/${id}`);
+  }
+
+  /** Whether a suspect waits, and one more worker may turn to it. */
+  offersSuspect(queue: string): boolean {
+    const alone = this.ids(`${queue}alone/`).length;
+    const hasRoom = alone === 0 || 2 * (alone + 1) <= this.ids(`${queue}worker/`).length;
+    return hasRoom && this.ids(`${queue}suspect/`).length > 0;
+  }
+
+  offersJob(queue: string): boolean {
+    return this.offersSuspect(queue) || this.ids(`${queue}waiting/`).length > 0;
+  }
+
+  fail(queue: string, id: string, how: 'failed' | 'dead' | 'abandoned', failure: JobFailure): void {
+    const claim = `${queue}running/${id}`;
+    const lease = this.get(claim)?.lease ?? NO_LEASE;
+    const worker = parseWorkerState(this.text(`${queue}worker/${workerIdOf(lease)}`));
+    const old = this.job(claim);
+    const {
+      maxAttempts = worker.maxAttempts ?? DEFAULT_RETRY.maxAttempts,
+      backoffMs = worker.backoffMs ?? DEFAULT_RETRY.backoffMs,
+      maxBackoffMs = worker.maxBackoffMs ?? Math.max(backoffMs, DEFAULT_RETRY.maxBackoffMs),
+    } = old;
+    const passedMs = this.#state.clusterTimeMs - worker.clusterMs;
+    const job: JobState = {
+      ...old,
+      attempts: old.attempts + 1,
+      error: failure.error,
+      cause: failure.cause,
+      stack: failure.stack,
+      failedAtMs: worker.wallMs === undefined ? undefined : worker.wallMs + passedMs,
+      runsAlone: how === 'abandoned' && old.attempts + 2 === maxAttempts ? true : undefined,
+    };
+    if (how === 'dead' || job.attempts >= maxAttempts) this.create(`${queue}dead/${id}`, jsonBytes(job));
+    else this.schedule(queue, id, job, Math.min(maxBackoffMs, backoffMs * 2 ** Math.min(old.attempts, 64)));
+  }
+
+  /** Wakes workers, and returns the new state. */
+  finish(): ModelState {
+    for (const [queue, wakes] of this.#wakes) {
+      if (!this.offersJob(queue)) continue;
+      const count = Math.max(wakes, Number(this.offersSuspect(queue)));
+      for (const id of this.ids(`${queue}idle/`).toReversed().slice(0, count)) {
+        this.delete(`${queue}idle/${id}`);
+        const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
+        this.create(`${queue}woken/${id}`, textToBytes(''), NO_LEASE, deadlineMs);
+      }
+    }
+    return { ...this.#state, txnRevision: this.#before.txnRevision };
+  }
+}
+
+/**
+ * Deletes records whose lease or time has ended, in the order of their keys, and moves the jobs among them.
+ */
+export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
+  const draft = new QueueDraft(state);
+  const keys = ended.map(({ key }) => bytesToText(key));
+  const handled = new Set<string>();
+  const finished: [queue: string, id: string][] = [];
+  for (const { queue, dir, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
+    draft.wake(queue, dir === 'woken' ? MAX_JOBS_PER_TAKE : 0);
+    const key = `${queue}${dir}/${id}`;
+    if (dir === 'dedup' && draft.get(key)?.deadlineMs !== undefined) {
+      handled.add(key);
+      const job = draft.text(key);
+      if (draft.hasJob(queue, job) && draft.get(`${queue}dedupId/${job}`)) draft.put(key, textToBytes(job));
+      else draft.delete(key);
+    }
+    if (dir !== 'running' && dir !== 'delayed') continue;
+    if (!draft.hasJob(queue, id)) finished.push([queue, id]);
+    else if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
+    else draft.enqueue(queue, id, draft.job(key));
+  }
+  for (const key of keys.toSorted()) if (!handled.has(key)) draft.delete(key);
+  for (const [queue, id] of finished) draft.deleteJob(queue, id);
+  return draft.finish();
+}
+
+export function utf8Text(bytes: Bytes): string {
+  return Buffer.from(bytes).toString();
+}
+
+export function jsonBytes(value: object): Bytes {
+  const fits = Buffer.byteLength(JSON.stringify(value)) <= MAX_STATE_BYTES;
+  const stored = fits ? value : { ...value, cause: undefined, stack: undefined };
+  return new Uint8Array(Buffer.from(JSON.stringify(stored)));
+}

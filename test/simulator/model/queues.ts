@@ -1,0 +1,200 @@
+/** The operations of queues in the reference model. `sim/swarm/queue` and `test/property/kv` send them. */
+import type { OperationOf, QueueName } from '../../../src/ops/index.ts';
+import {
+  type JobState,
+  parseJobState,
+  parseStoredJobId,
+  parseWorkerState,
+  storedJobId,
+  workerIdOf,
+} from '../../../src/ops/queue-records.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../../src/ops/queues.ts';
+import type { KvRecord } from '../../../src/ops/records.ts';
+import { recordsByLease } from './leases.ts';
+import type { OperationModels } from './operation-model.ts';
+import { jsonBytes, QueueDraft, utf8Text } from './queue-draft.ts';
+import { bytesToText, NO_LEASE, nextRevision, textToBytes } from './state.ts';
+
+type Take = OperationOf<'queueTake'>;
+
+export const QUEUE_MODELS: OperationModels<QueueName> = {
+  queuePush: {
+    step(before, { type, key, value, settings, delayMs, dedupId, dedupMs }) {
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(key);
+      const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesToText(dedupId)}`;
+      const isReserved =
+        dedup !== null &&
+        (draft.get(dedup)?.deadlineMs !== undefined || draft.hasJob(queue, draft.text(dedup)));
+      const first = isReserved ? parseStoredJobId(draft.text(dedup)) : null;
+      if (first !== null) {
+        return { state: before, response: { type, revision: before.revision, ...first, isDuplicate: true } };
+      }
+      const revision = nextRevision(before);
+      const ordinal = draft
+        .ids(`${queue}item/`)
+        .filter((other) => other >= storedJobId(revision, 0) && other < storedJobId(revision + 1, 0)).length;
+      const id = storedJobId(revision, ordinal);
+      draft.put(`${queue}item/${id}`, value);
+      draft.schedule(queue, id, parseJobState(utf8Text(settings)), delayMs);
+      if (dedup !== null) draft.put(dedup, textToBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
+      if (dedup !== null) draft.put(`${queue}dedupId/${id}`, dedupId);
+      draft.wake(queue, 0);
+      const response = { type, revision, pushRevision: revision, ordinal, isDuplicate: false };
+      return { state: draft.finish(), response };
+    },
+    workload: [],
+  },
+
+  queueTake: {
+    step(before, request) {
+      const { type, lease, number } = request;
+      if (!before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(request.key);
+      const workerKey = `${queue}worker/${workerIdOf(lease)}`;
+      const last = draft.get(workerKey)?.version;
+      const isCopy = number === last;
+      const keys = recordsByLease(before, lease).map(({ key }) => bytesToText(key));
+      const isNext =
+        number === (last ?? 0) + 1 && keys.every((key) => last !== undefined && key.startsWith(queue));
+      const lastClaimed = parseWorkerState(draft.text(workerKey)).claimed?.split(' ') ?? [];
+      if (isCopy ? lastClaimed.length > request.maxJobs : !isNext) return { code: 'FENCED', current: null };
+      const outcome = isCopy
+        ? { rejected: [], isBlocked: false }
+        : endAndClaim(draft, queue, request, before.clusterTimeMs);
+      const state = draft.finish();
+      const token = draft.get(workerKey)?.modRevision ?? 0;
+      const claimed = claimsOf(draft, queue, lease, token);
+      const items = claimed.map(({ item }) => item);
+      const states = claimed.map(({ job }) => jsonBytes(job));
+      const isIdle = state.records.has(`${queue}idle/${workerIdOf(lease)}`);
+      return {
+        state,
+        response: { type, revision: state.revision, token, items, states, isIdle, ...outcome },
+      };
+    },
+    workload: [],
+  },
+
+  queueRetry: {
+    step(before, { type, key, job }) {
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(key);
+      const id = bytesToText(job);
+      const dead = `${queue}dead/${id}`;
+      const wasDead = parseStoredJobId(id) !== null && before.records.has(dead);
+      if (wasDead) {
+        draft.schedule(queue, id, { ...draft.job(dead), attempts: 0 }, 0);
+        draft.delete(dead);
+      }
+      const state = draft.finish();
+      return { state, response: { type, revision: state.revision, wasDead } };
+    },
+    workload: [],
+  },
+};
+
+function claimsOf(
+  draft: QueueDraft,
+  queue: string,
+  lease: bigint,
+  token: number,
+): { readonly item: KvRecord; readonly job: JobState }[] {
+  return draft.ids(`${queue}running/`).flatMap((id) => {
+    const claim = draft.get(`${queue}running/${id}`);
+    const item = draft.get(`${queue}item/${id}`);
+    const isWanted = claim?.lease === lease && claim.createRevision === token && item !== undefined;
+    return isWanted ? [{ item, job: draft.job(`${queue}running/${id}`) }] : [];
+  });
+}
+
+function endAndClaim(
+  draft: QueueDraft,
+  queue: string,
+  request: Take,
+  clusterMs: number,
+): { readonly rejected: readonly number[]; readonly isBlocked: boolean } {
+  const { lease, ends } = request;
+  const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesToText(job)}`)?.lease === lease);
+  const endOf = new Map(held.map((end) => [bytesToText(end.job), end]));
+  const claims = (): string[] =>
+    draft.ids(`${queue}running/`).filter((id) => draft.get(`${queue}running/${id}`)?.lease === lease);
+  const earlier = new Set(claims());
+  const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - earlier.size + endOf.size);
+  const dir = chooseDirectory(draft, queue, request, maxJobs);
+  const limit = dir === 'suspect' ? Number(request.mayRunAlone) : Math.min(maxJobs, MAX_JOBS_PER_TAKE);
+  const candidates = draft
+    .ids(`${queue}${dir}/`)
+    .slice(0, limit)
+    .filter((id) => !endOf.has(id));
+  const jobs = claimJobs(draft, queue, candidates, { dir, lease });
+  const alone = `${queue}alone/${workerIdOf(lease)}`;
+  if (dir === 'suspect' && !hasOneSlot(request)) draft.create(alone, textToBytes(''), lease);
+  else draft.delete(alone);
+  const ids = claims().filter((id) => !earlier.has(id));
+  const worker = {
+    ...parseWorkerState(utf8Text(request.worker)),
+    clusterMs,
+    claimed: ids.join(' ') || undefined,
+  };
+  draft.put(`${queue}worker/${workerIdOf(lease)}`, jsonBytes(worker), lease);
+  for (const [id, { outcome, delayMs, failure }] of endOf) {
+    if (outcome === 'done' || !draft.hasJob(queue, id)) draft.deleteJob(queue, id);
+    else if (outcome === 'givenBack') draft.schedule(queue, id, draft.job(`${queue}running/${id}`), delayMs);
+    else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
+    draft.delete(`${queue}running/${id}`);
+  }
+  const idle = `${queue}idle/${workerIdOf(lease)}`;
+  const woken = `${queue}woken/${workerIdOf(lease)}`;
+  const wantsMore = jobs.length < maxJobs && dir === 'waiting';
+  if (wantsMore && !draft.offersJob(queue)) draft.create(idle, textToBytes(''), lease);
+  else draft.delete(idle);
+  draft.wake(queue, Number(jobs.length === 0 && draft.get(woken) !== undefined));
+  draft.delete(woken);
+  return {
+    rejected: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
+    isBlocked: limit === 0,
+  };
+}
+
+function hasOneSlot({ maxJobs, mayRunAlone }: Take): boolean {
+  return maxJobs === 1 && mayRunAlone;
+}
+
+function chooseDirectory(
+  draft: QueueDraft,
+  queue: string,
+  request: Take,
+  room: number,
+): 'waiting' | 'suspect' {
+  if (room === 0 || draft.ids(`${queue}suspect/`).length === 0) return 'waiting';
+  if (request.prefersRegular && draft.ids(`${queue}waiting/`).length > 0) return 'waiting';
+  const isAlone = draft.ids(`${queue}alone/`).includes(workerIdOf(request.lease));
+  return isAlone || hasOneSlot(request) || draft.offersSuspect(queue) ? 'suspect' : 'waiting';
+}
+
+function claimJobs(
+  draft: QueueDraft,
+  queue: string,
+  candidates: readonly string[],
+  { dir, lease }: { readonly dir: string; readonly lease: bigint },
+): readonly JobState[] {
+  const jobs: JobState[] = [];
+  let bytes = 0;
+  for (const id of candidates) {
+    const waiting = `${queue}${dir}/${id}`;
+    const running = `${queue}running/${id}`;
+    const item = draft.get(`${queue}item/${id}`);
+    const job = draft.job(waiting);
+    if (item !== undefined && parseStoredJobId(id) !== null && draft.get(running) === undefined) {
+      bytes += item.value.length + jsonBytes(job).length;
+      if (jobs.length > 0 && bytes > MAX_BYTES_PER_TAKE) break;
+      jobs.push(job);
+      draft.put(running, jsonBytes(job), lease);
+    }
+    if (item === undefined) draft.deleteJob(queue, id);
+    draft.delete(waiting);
+  }
+  return jobs;
+}

@@ -1,0 +1,85 @@
+/** Runs seeds in a separate process, because a mutant can throw, leak or hang. */
+import { spawn } from 'node:child_process';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+
+/**
+ * @typedef {import('../index.ts').RunResult} RunResult
+ * `kinds` of faults as `npm run sim` spells them.
+ * @typedef {{
+ *   readonly minutes: number, readonly size?: number, readonly load?: 'full' | 'light' | 'heavy',
+ *   readonly snapshots?: 'often' | 'never', readonly watches?: 'often' | 'never',
+ *   readonly locks?: 'often' | 'never', readonly extras?: 'often' | 'never',
+ *   readonly reads?: 'every' | 'plain', readonly kinds?: readonly string[],
+ *   readonly protocols?: 'all' | 'websocket', readonly expiry?: 'often' | 'never',
+ * }} Options
+ * @typedef {Options & { readonly seed: number }} Job
+ * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs:
+ *   number }} Held
+ * @typedef {{
+ *   readonly type: 'broken', readonly seed: number, readonly signature: string, readonly message: string,
+ *   readonly cpuMs: number,
+ * }} Broken
+ * @typedef {{ readonly type: 'stuck', readonly seed: number, readonly why: string }} Stuck
+ * @typedef {Held | Broken | Stuck} Outcome
+ */
+
+const CHILD = path.join(import.meta.dirname, 'seeds-child.mjs');
+const MAX_HEAP_MB = 1_024;
+/**
+ * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine
+ * needs far less.
+ */
+const MAX_SILENCE_MS = 300_000;
+
+/**
+ * A process that runs one seed after another. Later seeds run faster, because V8 has compiled the code by
+ * then.
+ */
+export class SeedProcess {
+  #child;
+  #lines;
+  #ended;
+  #failureReason = '';
+
+  /** @param {string} entry `sim/index.js` of a build @param {readonly string[]} flags of V8 */
+  constructor(entry, flags = []) {
+    const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', ...flags, CHILD, entry];
+    this.#child = spawn(process.execPath, args);
+    this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
+    // A write fails if the process has ended. `run` reports that.
+    this.#child.stdin.on('error', () => {});
+    this.#child.stderr.setEncoding('utf8').on('data', (text) => {
+      this.#failureReason = (this.#failureReason + text).slice(-2_000);
+    });
+    this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+  }
+
+  /**
+   * The outcome is `stuck` if the process ends or hangs; it then runs no more seeds.
+   * @param {Job} job
+   * @returns {Promise<Outcome>}
+   */
+  async run(job) {
+    const silence = setTimeout(() => {
+      this.#failureReason = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;
+      this.#child.kill('SIGKILL');
+    }, MAX_SILENCE_MS);
+    this.#child.stdin.write(`${JSON.stringify(job)}\n`);
+    const line = await this.#lines.next();
+    clearTimeout(silence);
+    if (line.done !== true) return JSON.parse(line.value);
+    await this.#ended;
+    return { type: 'stuck', seed: job.seed, why: this.#failureReason };
+  }
+
+  async close() {
+    this.#child.kill();
+    await this.#ended;
+  }
+}
+
+/** @param {number} from @param {number} count @returns {readonly number[]} */
+export function seedRange(from, count) {
+  return Array.from({ length: count }, (_, i) => (from + i) >>> 0);
+}

@@ -1,0 +1,30 @@
+/**
+ * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is applied
+ * while vitest loads the files. Used by mutation-runner.mjs.
+ */
+import path from 'node:path';
+import { defineConfig } from 'vitest/config';
+
+import { plainExports } from '../../support/plain-exports.ts';
+import { editedSources, ROOT } from '../../support/source-edits.mjs';
+import { editsOf } from '../mutants/mutant.mjs';
+import { mutantNamed } from '../mutants/mutants.mjs';
+
+const mutantName = process.env['QUORATE_MUTANT'] ?? '';
+const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutantName)));
+
+export default defineConfig({
+  root: ROOT,
+  plugins: [
+    { name: 'mutant', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) },
+    plainExports,
+  ],
+  test: {
+    include: ['test/{unit,property}/**/*.test.ts'],
+    setupFiles: ['test/support/seed-fast-check.ts'],
+    strictTags: false,
+    testTimeout: 60_000,
+    maxWorkers: 1,
+    bail: 1,
+  },
+});

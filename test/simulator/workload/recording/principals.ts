@@ -1,0 +1,19 @@
+/** Chooses the identity (user or address) with which a simulated client machine connects to nodes. */
+import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
+import { addressPrincipal, userPrincipal } from '../../../../src/wire/names/principals.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+
+const ADDRESSES = 3;
+
+/**
+ * Chooses a client machine's identity at random: a user of its own, a user shared with other machines, a
+ * fixed address, or an address that varies between connections.
+ */
+export function randomPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
+  return draws.pick([
+    () => userPrincipal(host),
+    () => userPrincipal('fleets'),
+    () => addressPrincipal(host),
+    () => addressPrincipal(`${host}.${draws.below(ADDRESSES)}`),
+  ]);
+}

@@ -1,0 +1,39 @@
+/** Changes source text by find and replace. The files on disk stay as they are. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+
+/**
+ * Replaces `find`, which must occur exactly once in `file`. White space in `find` matches any white space, so
+ * the edit survives a change of indentation. `file` is relative to the repository.
+ * @typedef {{ readonly file: string, readonly find: string, readonly replace: string }} Edit
+ */
+
+export const ROOT = path.resolve(import.meta.dirname, '../..');
+
+/**
+ * Applies the edits in order. Throws if one does not fit.
+ * @param {readonly Edit[]} edits @returns {ReadonlyMap<string, string>} the new text of each changed file
+ */
+export function editedSources(edits) {
+  /** @type {Map<string, string>} */
+  const sources = new Map();
+  for (const { file, find, replace } of edits) {
+    const parts = (sources.get(file) ?? readFileSync(path.join(ROOT, file), 'utf8')).split(patternOf(find));
+    if (parts.length !== 2) {
+      const advice =
+        parts.length === 1
+          ? 'Update `file`, `find` and `replace` so that they make the same change to the new code.'
+          : 'Add a neighboring line of code to `find` and `replace`.';
+      throw new Error(
+        `${file} contains ${JSON.stringify(find)} ${parts.length - 1} times, not once. ${advice}`,
+      );
+    }
+    sources.set(file, parts.join(replace));
+  }
+  return sources;
+}
+
+/** @param {string} find */
+function patternOf(find) {
+  return new RegExp(find.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&').replaceAll(/\s+/gu, '\\s+'), 'u');
+}
