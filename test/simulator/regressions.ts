@@ -336,4 +336,11 @@ export const REGRESSIONS: readonly Regression[] = [
       [990095, 'paused-clients', 'a sleep during a renewal was not counted, so the session expired'],
     ] as const
   ).map(([seed, kind, found]): Regression => ({ seed, minutes: 0.5, load: 'light', kinds: [kind], found })),
+  ...[3_210_794_930, 3_587_433_914].map(
+    (seed): Regression => ({
+      seed,
+      minutes: 2,
+      found: 'the checker took disks that stalled out of step for one long hang, although writes completed',
+    }),
+  ),
 ];

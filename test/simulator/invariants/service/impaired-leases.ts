@@ -60,32 +60,44 @@ export function checkRegisteredKey(first: number, current: number | null, nowMs:
 
 /**
  * Adds up the time in which a majority of the disks hung, and checks that cluster time has not counted it.
+ *
+ * LEASE-2 pauses cluster time while no write completes, so a hang lasts only as long as the same disks are
+ * stuck. Disks that stall out of step each sync an entry in their own gap, and so still commit it:
+ *
+ *   n1  ██████ ██████ ██████     Two disks are stuck at every moment,
+ *   n2  ██ ██████ ██████ ███     but no two of them for longer than one stall.
+ *   n3  ████ ██████ ██████ █
  */
 export class DiskHangs {
+  /** The number of stuck disks that leaves no quorum. */
+  readonly #blockingCount: number;
   /**
    * How much of each hang may count. An idle leader notices a hang only with the next renewal, and then
    * counts an election timeout. So may a leader that was elected just before the hang.
    */
   readonly #countedMs: number;
-  /** When the current hang began; null if there is none. */
-  #sinceMs: number | null = null;
+  /** The time since which each stuck disk has been stuck without interruption, by node ID. */
+  #stuckSinceMs: ReadonlyMap<string, number> = new Map();
+  #updatedAtMs = 0;
   #excludedMs = 0;
 
-  constructor(maxElectionTimeoutMs: number) {
+  constructor(diskCount: number, maxElectionTimeoutMs: number) {
+    this.#blockingCount = Math.ceil(diskCount / 2);
     this.#countedMs = RENEWED_TTL_MS / RENEWALS_PER_TTL + 2 * maxElectionTimeoutMs;
   }
 
-  /** Reports that a majority of the disks hangs. Has no effect if that is known already. */
-  begin(nowMs: number): void {
-    this.#sinceMs ??= nowMs;
+  /** Reports the nodes whose disks are stuck from now on. Returns the length of the hang that this ends, or 0. */
+  setStuck(nodeIds: readonly string[], nowMs: number): number {
+    const sinceMs = this.#hangSinceMs() ?? nowMs;
+    this.#excludedMs += Math.max(0, nowMs - Math.max(this.#updatedAtMs, sinceMs + this.#countedMs));
+    this.#updatedAtMs = nowMs;
+    this.#stuckSinceMs = new Map(nodeIds.map((id) => [id, this.#stuckSinceMs.get(id) ?? nowMs]));
+    return this.#hangSinceMs() === sinceMs ? 0 : nowMs - sinceMs;
   }
 
-  /** Reports that a majority of the disks works. Returns the length of the hang that this ends, or 0. */
-  end(nowMs: number): number {
-    const lastedMs = nowMs - (this.#sinceMs ?? nowMs);
-    this.#sinceMs = null;
-    this.#excludedMs += Math.max(0, lastedMs - this.#countedMs);
-    return lastedMs;
+  /** Returns since when the same disks have blocked every quorum; null if a quorum of disks works. */
+  #hangSinceMs(): number | null {
+    return [...this.#stuckSinceMs.values()].toSorted((a, b) => a - b)[this.#blockingCount - 1] ?? null;
   }
 
   /**

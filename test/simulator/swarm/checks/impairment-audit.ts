@@ -84,7 +84,7 @@ export class ImpairmentAudit {
     const { kernel, random, nodes, endpoints } = cluster;
     this.#cluster = cluster;
     this.#maxElectionTimeoutMs = maxElectionTimeoutMs;
-    this.#hangs = new DiskHangs(maxElectionTimeoutMs);
+    this.#hangs = new DiskHangs(nodes.length, maxElectionTimeoutMs);
     const targets = [
       ...nodes.map(({ id }, position) => ({ id, endpoints: endpoints.slice(position, position + 1) })),
       { id: ANY_NODE, endpoints },
@@ -167,11 +167,8 @@ export class ImpairmentAudit {
   }
 
   #trackHang(nowMs: number): void {
-    const { nodes } = this.#cluster;
-    if (2 * nodes.filter(({ disk }) => disk.faults.stuck).length >= nodes.length) {
-      return this.#hangs.begin(nowMs);
-    }
-    const lastedMs = this.#hangs.end(nowMs);
+    const stuck = this.#cluster.nodes.filter(({ disk }) => disk.faults.stuck).map(({ id }) => id);
+    const lastedMs = this.#hangs.setStuck(stuck, nowMs);
     if (lastedMs > RENEWED_TTL_MS && this.#registeredRevision !== null) {
       this.#count('hangs longer than the TTL of a renewed lease');
     }

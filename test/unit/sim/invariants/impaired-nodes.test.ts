@@ -54,12 +54,24 @@ describe('on slow disks', () => {
   });
 
   test('cluster time may count a third of the TTL and two election timeouts of a hang, but no more', () => {
-    const hangs = new DiskHangs(ELECTION_TIMEOUT_MS);
-    hangs.begin(5_000);
-    hangs.begin(6_000);
-    expect([hangs.end(19_000), hangs.end(19_500)]).toEqual([14_000, 0]);
+    const hangs = new DiskHangs(3, ELECTION_TIMEOUT_MS);
+    hangs.setStuck(['n1'], 1_000);
+    hangs.setStuck(['n1', 'n2'], 5_000);
+    hangs.setStuck(['n1', 'n2', 'n3'], 6_000);
+    expect(hangs.setStuck(['n1', 'n2'], 12_000), 'n3 is not needed for the hang').toBe(0);
+    expect([hangs.setStuck(['n2'], 19_000), hangs.setStuck([], 19_500)]).toEqual([14_000, 0]);
     hangs.check(10_533, 20_000);
     expect(() => hangs.check(10_534, 20_000)).toThrow(/cluster time pauses while disks hang/);
+  });
+
+  test('disks that stall out of step are no hang, although a majority is stuck at every moment', () => {
+    const nodes = ['n1', 'n2', 'n3'];
+    const hangs = new DiskHangs(nodes.length, ELECTION_TIMEOUT_MS);
+    for (let second = 0; second < 60; second += 1) {
+      hangs.setStuck(nodes.toSpliced(second % nodes.length, 1), second * 1_000);
+    }
+    hangs.setStuck([], 60_000);
+    expect(() => hangs.check(60_000, 60_000)).not.toThrow();
   });
 
   test.for([
