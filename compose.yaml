@@ -1,4 +1,4 @@
-# Three nodes for development, without TLS or logins. compose.five.yaml has five nodes; cluster/compose.yaml is for production.
+# Three nodes for development, without TLS or logins. cluster/compose.five.yaml has five nodes; cluster/compose.yaml is for production.
 #
 #   docker compose up --detach
 #   docker compose exec n1 quorate init    # only the first time

@@ -16,9 +16,7 @@ import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { figure, percentile, spread, table } from '../../test/support/trials/figures.mjs';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
-const CROWD = fileURLToPath(
-  new URL('../../test/support/watch-audit/watcher-pool-process.mjs', import.meta.url),
-);
+const CROWD = fileURLToPath(new URL('../../test/faults/audit/watcher-pool-process.mjs', import.meta.url));
 /** A node accepts 10,000 connections, and this script uses one. */
 const CROWDS = [
   { connections: 1, watchesEach: 1 },

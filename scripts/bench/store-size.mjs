@@ -31,7 +31,7 @@ const READERS = 32;
 const GETS = 20_000;
 const LOOK_EVERY_MS = 250;
 const WAIT_TIMEOUT_MS = 30 * 60_000;
-const LOOP_PROBE = new URL('../../test/support/attacks/loop-probe.mjs', import.meta.url).href;
+const LOOP_PROBE = new URL('../../test/faults/attacks/loop-probe.mjs', import.meta.url).href;
 const STEPS = { gets, scan, restart, backup, 'catch-up': catchUp };
 const COLUMNS = [
   'step',

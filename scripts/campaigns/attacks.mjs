@@ -1,5 +1,5 @@
 /**
- * Runs the attacks of test/support/attacks/kinds/ at full size against a cluster with default settings:
+ * Runs the attacks of test/faults/attacks/kinds/ at full size against a cluster with default settings:
  *
  *   node scripts/campaigns/attacks.mjs                                    all attacks
  *   node scripts/campaigns/attacks.mjs mutated-messages --seconds 3600    one attack; those with random input run for this time
@@ -19,7 +19,7 @@ import {
   runAnonymously,
   runAttack,
   violationsOf,
-} from '../../test/support/attacks/attack.mjs';
+} from '../../test/faults/attacks/attack.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 
 const { values, positionals } = parseArgs({

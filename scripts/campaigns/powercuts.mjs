@@ -2,7 +2,7 @@
  * Checks that a power cut loses no acknowledged write: `node scripts/campaigns/powercuts.mjs --cuts 50`
  *
  * A cluster of real processes writes under load. At random moments, all its disks are copied in the state
- * that a power cut of all machines would leave (test/support/powercuts/disks.mjs), and nodes are started from
+ * that a power cut of all machines would leave (test/faults/powercuts/disks.mjs), and nodes are started from
  * the copies. Every write that was acknowledged before must exist with its revision and value, and the nodes
  * must have the same state. Then the original cluster continues.
  *
@@ -18,12 +18,12 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
+import { MachineRoom } from '../../test/faults/powercuts/disks.mjs';
+import { PowerCutsUnsupported, provideDiskTools } from '../../test/faults/powercuts/missing.mjs';
+import { runPowerCuts } from '../../test/faults/powercuts/run-power-cuts.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
-import { MachineRoom } from '../../test/support/powercuts/disks.mjs';
-import { PowerCutsUnsupported, provideDiskTools } from '../../test/support/powercuts/missing.mjs';
-import { runPowerCuts } from '../../test/support/powercuts/run-power-cuts.mjs';
 
-/** @typedef {import('../../test/support/powercuts/run-power-cuts.mjs').Verdict} Verdict */
+/** @typedef {import('../../test/faults/powercuts/run-power-cuts.mjs').Verdict} Verdict */
 
 const COMPLAINTS_SHOWN = 3;
 

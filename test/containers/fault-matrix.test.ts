@@ -3,7 +3,7 @@
  * @module-tag long
  */
 import { ROWS } from '../faults/matrix/rows.ts';
-import { testScenario } from '../support/scenarios/scenario-test.ts';
+import { testScenario } from '../faults/scenarios/scenario-test.ts';
 import { startInContainers } from './support/cluster.ts';
 
 /**

@@ -86,7 +86,7 @@ async function untilReady(addresses: readonly string[]): Promise<void> {
 
 test.each([
   ['compose.yaml', 3],
-  ['compose.five.yaml', 5],
+  ['cluster/compose.five.yaml', 5],
 ])(
   '%s builds its image, and after init this host can use all %i nodes',
   { timeout: BUILD_TIMEOUT_MS },

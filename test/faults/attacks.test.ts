@@ -1,10 +1,11 @@
 /**
- * Runs each attack of test/support/attacks/kinds/ at its small size. The nodes have a small heap, so that
+ * Runs each attack of test/faults/attacks/kinds/ at its small size. The nodes have a small heap, so that
  * each takes only seconds.
  * @module-tag long
  */
 import { expect, test } from 'vitest';
 
+import { testOverTrials } from '../support/trials/trials.ts';
 import {
   attackNamed,
   attackNames,
@@ -12,8 +13,7 @@ import {
   runAnonymously,
   runAttack,
   violationsOf,
-} from '../support/attacks/attack.mjs';
-import { testOverTrials } from '../support/trials/trials.ts';
+} from './attacks/attack.mjs';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;

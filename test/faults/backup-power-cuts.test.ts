@@ -5,9 +5,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 
 import { runCli } from '../../src/cli/program.ts';
-import { MachineRoom, type Rack } from '../support/powercuts/disks.mjs';
 import { fakeIo } from '../unit/cli/fake-io.ts';
 import { survivorDirectory } from '../unit/server/restore/inspection/survivor.ts';
+import { MachineRoom, type Rack } from './powercuts/disks.mjs';
 
 const on = ({ disks }: Rack, name: string): string => `${disks[0]?.dir}/${name}`;
 

@@ -11,8 +11,8 @@ import { FollowedRange } from '../support/etcd/followed-range.ts';
 import { RecordedClient } from '../support/etcd/recorded-client.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { report } from '../support/report.ts';
-import { auditLogs, readStoredLog } from '../support/scenarios/log-audit.ts';
-import { verifyHistory } from '../support/scenarios/verdict.ts';
+import { auditLogs, readStoredLog } from './scenarios/log-audit.ts';
+import { verifyHistory } from './scenarios/verdict.ts';
 
 const CLIENTS = 6;
 const KEYS = ['etcd/a', 'etcd/b', 'etcd/c'];

@@ -6,8 +6,8 @@
 import type { FaultName } from '../support/faults/faultable-cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { Cluster } from '../support/harness/cluster.mjs';
-import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { ROWS } from './matrix/rows.ts';
+import { testScenario } from './scenarios/scenario-test.ts';
 
 /**
  * The scenarios that do not run in containers (test/containers/fault-matrix.test.ts), a failing sync, jumping

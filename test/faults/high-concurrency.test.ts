@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { startCluster } from '../support/cluster.ts';
-import { MIB, peakResidentBytes } from '../support/scenarios/memory.ts';
+import { MIB, peakResidentBytes } from '../support/process-memory.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 const LARGE = new Uint8Array(MIB).fill(7);

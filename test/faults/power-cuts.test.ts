@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { MachineRoom } from '../support/powercuts/disks.mjs';
-import { type Plan, runPowerCuts, type Verdict } from '../support/powercuts/run-power-cuts.mjs';
 import { report } from '../support/report.ts';
+import { MachineRoom } from './powercuts/disks.mjs';
+import { type Plan, runPowerCuts, type Verdict } from './powercuts/run-power-cuts.mjs';
 
 const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', import.meta.url));
 /**

@@ -6,8 +6,8 @@ import { startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { Cluster } from '../support/harness/cluster.mjs';
 import { report } from '../support/report.ts';
-import { testScenario } from '../support/scenarios/scenario-test.ts';
-import { exactlyOnce } from '../support/scenarios/sessions.ts';
+import { testScenario } from './scenarios/scenario-test.ts';
+import { exactlyOnce } from './scenarios/sessions.ts';
 
 const WRITERS = 16;
 const KILLS = 3;

@@ -7,14 +7,9 @@ import { expect, test } from 'vitest';
 import { startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
-import type { Outcome } from '../support/watch-audit/scenarios.ts';
-import {
-  farBehind,
-  manyWatches,
-  servingNodesFail,
-  snapshotInstalled,
-} from '../support/watch-audit/scenarios.ts';
-import { Writers } from '../support/watch-audit/writers.ts';
+import type { Outcome } from './audit/scenarios.ts';
+import { farBehind, manyWatches, servingNodesFail, snapshotInstalled } from './audit/scenarios.ts';
+import { Writers } from './audit/writers.ts';
 
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];

@@ -98,7 +98,7 @@ test.each([
   'cluster/README.md',
   'cluster/compose.yaml',
   'compose.yaml',
-  'compose.five.yaml',
+  'cluster/compose.five.yaml',
 ])('%s names the image of this version', (file) => {
   expect(new Set(readText(file).match(/(?<=quorate:)\d+\.\S+/gu))).toEqual(new Set([manifest['version']]));
 });

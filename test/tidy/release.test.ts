@@ -48,7 +48,7 @@ test('a release has no placeholder, and does not say that it is unpublished', ()
   const stale =
     /\/OWNER\b|not published|published yet|no release|unreleased|example\.com\/quorate|[ =]quorate:\d+\.\d/u;
   // These two build their own image.
-  expect(filesWith(released, stale)).toEqual(['compose.five.yaml', 'compose.yaml']);
+  expect(filesWith(released, stale)).toEqual(['cluster/compose.five.yaml', 'compose.yaml']);
   expect(released.get('CHANGELOG.md')).toContain(` – ${DATE}\n`);
 });
 

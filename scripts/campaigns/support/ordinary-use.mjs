@@ -14,11 +14,11 @@ import { installPackages } from '../../../test/support/programs/npm-packages.mjs
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const NODE_VERSION = '24';
-const RUN = 'test/support/soak/ordinary';
+const RUN = 'test/faults/soak/ordinary';
 
 /**
  * Returns the exit code.
- * @param {Omit<import('../../../test/support/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>}
+ * @param {Omit<import('../../../test/faults/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>}
  *   options
  * @returns {Promise<number>}
  */

@@ -1,7 +1,7 @@
-/** Adds up the results of all scenarios of a soak run (test/support/soak/soak-result.ts). */
+/** Adds up the results of all scenarios of a soak run (test/faults/soak/soak-result.ts). */
 
 /**
- * @typedef {import('../../../test/support/soak/soak-result.ts').SoakResult} SoakResult
+ * @typedef {import('../../../test/faults/soak/soak-result.ts').SoakResult} SoakResult
  * @typedef {ReturnType<typeof reportOf>} SoakReport
  */
 

@@ -6,14 +6,9 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
 import { report } from '../../support/report.ts';
-import { costOfWatches } from '../../support/watch-audit/cost.ts';
-import type { Outcome } from '../../support/watch-audit/scenarios.ts';
-import {
-  farBehind,
-  manyWatches,
-  servingNodesFail,
-  snapshotInstalled,
-} from '../../support/watch-audit/scenarios.ts';
+import { costOfWatches } from './cost.ts';
+import type { Outcome } from './scenarios.ts';
+import { farBehind, manyWatches, servingNodesFail, snapshotInstalled } from './scenarios.ts';
 
 /** Rarely takes snapshots, because the history is large and a snapshot would only copy it. */
 const SNAPSHOTS_SELDOM = ['--snapshot-log-bytes', String(1024 * 1024 * 1024)];

@@ -7,12 +7,12 @@ import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
-import type { RunnableRow } from '../../support/scenarios/publish.ts';
-import { publishMatrix } from '../../support/scenarios/publish.ts';
-import type { ClusterKind } from '../../support/scenarios/results.ts';
-import { addResults, CLUSTERS } from '../../support/scenarios/results.ts';
-import type { Report, StartCluster } from '../../support/scenarios/scenario.ts';
-import { testScenario } from '../../support/scenarios/scenario-test.ts';
+import type { RunnableRow } from '../scenarios/publish.ts';
+import { publishMatrix } from '../scenarios/publish.ts';
+import type { ClusterKind } from '../scenarios/results.ts';
+import { addResults, CLUSTERS } from '../scenarios/results.ts';
+import type { Report, StartCluster } from '../scenarios/scenario.ts';
+import { testScenario } from '../scenarios/scenario-test.ts';
 import type { ScenarioRow } from './rows.ts';
 import { ROWS } from './rows.ts';
 

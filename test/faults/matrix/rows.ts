@@ -13,16 +13,11 @@ import {
   olderCopy,
   snapshotInterrupted,
   tornWrite,
-} from '../../support/scenarios/directories.ts';
-import { combinedFaults, malformedInput, overload } from '../../support/scenarios/hostile-clients.ts';
-import {
-  clockDrifts,
-  leasesAcrossFailover,
-  leasesTogether,
-  leasesUnderAll,
-} from '../../support/scenarios/leases.ts';
-import { cutMidFrame, flapping, halfOpen, late, lossy, narrow, slow } from '../../support/scenarios/links.ts';
-import { holderPaused } from '../../support/scenarios/locks.ts';
+} from '../scenarios/directories.ts';
+import { combinedFaults, malformedInput, overload } from '../scenarios/hostile-clients.ts';
+import { clockDrifts, leasesAcrossFailover, leasesTogether, leasesUnderAll } from '../scenarios/leases.ts';
+import { cutMidFrame, flapping, halfOpen, late, lossy, narrow, slow } from '../scenarios/links.ts';
+import { holderPaused } from '../scenarios/locks.ts';
 import {
   clocksJump,
   disksFill,
@@ -31,14 +26,9 @@ import {
   suspended,
   syncFails,
   syncStalls,
-} from '../../support/scenarios/machines.ts';
-import { idleWatchers, stalledWatcher } from '../../support/scenarios/many-watches.ts';
-import {
-  directoryTwice,
-  nodeTwice,
-  settingMismatches,
-  wrongCluster,
-} from '../../support/scenarios/operators.ts';
+} from '../scenarios/machines.ts';
+import { idleWatchers, stalledWatcher } from '../scenarios/many-watches.ts';
+import { directoryTwice, nodeTwice, settingMismatches, wrongCluster } from '../scenarios/operators.ts';
 import {
   bridged,
   chained,
@@ -51,7 +41,7 @@ import {
   noMajority,
   quorumLost,
   rejoined,
-} from '../../support/scenarios/partitions.ts';
+} from '../scenarios/partitions.ts';
 import {
   allKilled,
   crashedAtEachSync,
@@ -63,12 +53,12 @@ import {
   leaderPausedLong,
   majorityPaused,
   rollingRestart,
-} from '../../support/scenarios/processes.ts';
-import type { ClusterKind } from '../../support/scenarios/results.ts';
-import type { Scenario } from '../../support/scenarios/scenario.ts';
-import { exactlyOnce } from '../../support/scenarios/sessions.ts';
-import { lorises } from '../../support/scenarios/slowloris.ts';
-import { restored, wrongState } from '../../support/scenarios/states.ts';
+} from '../scenarios/processes.ts';
+import type { ClusterKind } from '../scenarios/results.ts';
+import type { Scenario } from '../scenarios/scenario.ts';
+import { exactlyOnce } from '../scenarios/sessions.ts';
+import { lorises } from '../scenarios/slowloris.ts';
+import { restored, wrongState } from '../scenarios/states.ts';
 
 export interface ScenarioRow {
   readonly type: 'scenario';

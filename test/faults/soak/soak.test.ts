@@ -7,13 +7,13 @@ import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { reportLines } from '../../support/scenarios/report-lines.ts';
-import { runScenario } from '../../support/scenarios/run-scenario.ts';
-import type { StartCluster } from '../../support/scenarios/scenario.ts';
-import { failuresIn } from '../../support/scenarios/scenario.ts';
-import { generatePlan, planLines } from '../../support/soak/plan.ts';
-import { soakResultOf } from '../../support/soak/soak-result.ts';
-import { soakScenario } from '../../support/soak/soak-scenario.ts';
+import { reportLines } from '../scenarios/report-lines.ts';
+import { runScenario } from '../scenarios/run-scenario.ts';
+import type { StartCluster } from '../scenarios/scenario.ts';
+import { failuresIn } from '../scenarios/scenario.ts';
+import { generatePlan, planLines } from './plan.ts';
+import { soakResultOf } from './soak-result.ts';
+import { soakScenario } from './soak-scenario.ts';
 
 /** The options of a lane, set by scripts/campaigns/soak.mjs. */
 interface Lane {

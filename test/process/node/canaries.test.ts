@@ -3,16 +3,16 @@
 import type { TestContext } from 'vitest';
 import { expect, test } from 'vitest';
 
+import { powerCutAfterFakeSyncs } from '../../faults/scenarios/machines.ts';
+import { leaderInboundBlocked, leaderIsolated } from '../../faults/scenarios/partitions.ts';
+import type { RunOptions } from '../../faults/scenarios/run-scenario.ts';
+import { runScenario } from '../../faults/scenarios/run-scenario.ts';
+import type { Scenario, StartCluster } from '../../faults/scenarios/scenario.ts';
 import { LOCAL_READS, NO_CHECK_QUORUM } from '../../simulator/mutants/canaries.mjs';
 import { editsOf } from '../../simulator/mutants/mutant.mjs';
 import { Build } from '../../support/edited-build.mjs';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { powerCutAfterFakeSyncs } from '../../support/scenarios/machines.ts';
-import { leaderInboundBlocked, leaderIsolated } from '../../support/scenarios/partitions.ts';
-import type { RunOptions } from '../../support/scenarios/run-scenario.ts';
-import { runScenario } from '../../support/scenarios/run-scenario.ts';
-import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts';
 
 /**
  * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the

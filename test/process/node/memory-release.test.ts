@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { anonymousBytes } from '../../support/scenarios/memory.ts';
+import { anonymousBytes } from '../../support/process-memory.ts';
 
 const DATA_BYTES = 400 * 1_024 * 1_024;
 /** Small values share a block, and large ones have their own. Each kind is half of the data. */

@@ -19,6 +19,7 @@ import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { MachineRoom } from '../../faults/powercuts/disks.mjs';
 import { run } from '../engine/command.mjs';
 import {
   COMPILER,
@@ -32,7 +33,6 @@ import {
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
 import { MemoryLimit } from '../harness/memory-limit.mjs';
-import { MachineRoom } from '../powercuts/disks.mjs';
 import {
   CLIENTS_OF_ETCD,
   HELM,

@@ -16,7 +16,7 @@ const PAGES_OF_SECTIONS = { 'quick-start.md': 'README.md', 'install.md': 'docs/g
 /** Matches the files for users. The versions in upgrades.md are examples of an old and a new one. */
 const USER_FILE = /^(?:package\.json$|README\.md$|cluster\/|docs\/(?!internals|operate\/upgrades).*\.md$)/u;
 /** These build the image from a clone, so they must not give it the published name. */
-const CLONE_COMPOSE_FILES = ['compose.yaml', 'compose.five.yaml'];
+const CLONE_COMPOSE_FILES = ['compose.yaml', 'cluster/compose.five.yaml'];
 const CHANGELOG_HEADING = /^## (.*)$/mu;
 
 /** Returns the release that package.json describes. @param {string} manifest @returns {Release} */

@@ -7,7 +7,7 @@ import { connectWithPlatform } from '../../../src/client/connect.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { ConnectOptions, Db } from '../../../src/client/index.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { EngineFixture, LOCAL_READ, READ, RENEWAL, readResponse, WRITE } from './engine-fixture.ts';
 import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';

@@ -6,7 +6,7 @@ import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { putResponse, ScriptedNode } from './scripted-node.ts';
 
 test('an invalid address is rejected immediately, although others are valid', async () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect, type Db, json } from '../../../src/client/index.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { StoreNode } from './store-node.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {

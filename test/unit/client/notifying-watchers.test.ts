@@ -5,7 +5,7 @@ import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { putResponse, record, ScriptedNode } from './scripted-node.ts';
 
 test('if a write response arrives together with its watch event, the next write is sent before the event is delivered', async () => {

@@ -5,7 +5,7 @@ import { describe, expect, expectTypeOf, test } from 'vitest';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { type Codec, connect, json, type StandardSchema } from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { StoreNode } from './store-node.ts';
 
 const SERVER = v.object({ port: v.pipe(v.number(), v.minValue(1)) });

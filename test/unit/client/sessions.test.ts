@@ -5,7 +5,7 @@ import { connect, QuorateError } from '../../../src/client/index.ts';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { StoreNode } from './store-node.ts';
 
 async function failureOf(call: Promise<unknown>): Promise<QuorateError> {

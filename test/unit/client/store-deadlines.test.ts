@@ -6,7 +6,7 @@ import type { Db } from '../../../src/client/index.ts';
 import { RateLimitStore } from '../../../src/client/stores/express-rate-limit/index.ts';
 import { SessionStore } from '../../../src/client/stores/express-session/index.ts';
 import { KeyvStore } from '../../../src/client/stores/keyv/index.ts';
-import { nodePlatform } from '../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../support/node-platform.ts';
 import { LIMITS } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { evaluate, type Resource } from '../../support/soak/ordinary/resources.ts';
+import { evaluate, type Resource } from '../../faults/soak/ordinary/resources.ts';
 
 const MINUTE_MS = 60_000;
 

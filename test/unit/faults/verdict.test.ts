@@ -4,14 +4,14 @@ import type { OperationResponse } from '../../../src/kv/contract/operation-and-q
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { auditLogs } from '../../faults/scenarios/log-audit.ts';
+import { verifyHistory } from '../../faults/scenarios/verdict.ts';
 import type {
   CommittedLog,
   History,
   RecordedOutcome,
   RecordedWriteOperation,
 } from '../../simulator/linearizability/index.ts';
-import { auditLogs } from '../../support/scenarios/log-audit.ts';
-import { verifyHistory } from '../../support/scenarios/verdict.ts';
 
 const KEY = new TextEncoder().encode('k');
 

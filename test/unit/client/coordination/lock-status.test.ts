@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../../src/client/connect.ts';
 import { connect, type Db } from '../../../../src/client/index.ts';
-import { nodePlatform } from '../../../support/scenarios/node-platform.ts';
+import { nodePlatform } from '../../../support/node-platform.ts';
 import { waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 

@@ -1,0 +1,27 @@
+import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../../support/engine/system-packages.mjs';
+
+/**
+ * Thrown if power cuts cannot be simulated on this machine. The message tells users what is missing and what
+ * to do.
+ */
+export class PowerCutsUnsupported extends Error {
+  /** @param {string} why whole sentences */
+  constructor(why) {
+    super(`The power cannot be cut here. ${why}`);
+    this.name = 'PowerCutsUnsupported';
+  }
+}
+
+/**
+ * Installs missing tools if run as root on Debian.
+ * @param {(line: string) => void} print each package, before
+ */
+export async function provideDiskTools(print) {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) {
+    throw new PowerCutsUnsupported(
+      'It needs its own disks (loop devices, XFS), which requires root on Linux.',
+    );
+  }
+  const missing = await provide([...DISK_TOOLS, COMPILER], print);
+  if (missing.length > 0) throw new PowerCutsUnsupported(howToInstall(missing));
+}

@@ -1,0 +1,94 @@
+import { waitFor } from '../../support/harness/wait-for.mjs';
+
+/**
+ * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
+ * value is derived from the key.
+ * @typedef {Awaited<ReturnType<typeof import('quorate-kv').connect>>} Database
+ * @typedef {ReadonlyMap<string, number>} Notes the revision that each acknowledged key was given
+ */
+
+const LANES = 32;
+const WAIT_TIMEOUT_MS = 20_000;
+const PREFIX = 'cuts/';
+/**
+ * Most values are small. Some large ones fill log files, so that LevelDB starts new files and compacts old
+ * ones.
+ */
+const LARGE_EVERY = 20;
+const LARGE_REPEATS = 3_000;
+
+export class Writers {
+  #db;
+  /** @type {Map<string, number>} */
+  #notes = new Map();
+  #issued = 0;
+  #running = false;
+  /** @type {Promise<void>[]} */
+  #lanes = [];
+
+  /** @param {Database} db */
+  constructor(db) {
+    this.#db = db;
+  }
+
+  /** Returns a copy with the acknowledged writes of this moment. @returns {Notes} */
+  notes() {
+    return new Map(this.#notes);
+  }
+
+  /** Resolves when the first write is acknowledged. */
+  async begin() {
+    const before = this.#notes.size;
+    this.#running = true;
+    this.#lanes = Array.from({ length: LANES }, () => this.#write());
+    const isFirst = () => (this.#notes.size > before ? true : undefined);
+    await waitFor('an acknowledged write', isFirst, WAIT_TIMEOUT_MS);
+  }
+
+  /** Resolves when every write has its response. */
+  async rest() {
+    this.#running = false;
+    await Promise.all(this.#lanes);
+  }
+
+  async #write() {
+    while (this.#running) {
+      this.#issued += 1;
+      const key = `${PREFIX}${this.#issued}`;
+      try {
+        const { revision } = await this.#db.put(key, valueOf(key));
+        this.#notes.set(key, revision);
+      } catch {
+        // An unacknowledged write may or may not exist.
+      }
+    }
+  }
+}
+
+/**
+ * Returns one line for each acknowledged write that is missing or different.
+ * @param {Database} db
+ * @param {Notes} notes
+ */
+export async function findLostWrites(db, notes) {
+  /** @type {Map<string, string>} */
+  const missed = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
+  for await (const entry of db.scan({ prefix: PREFIX })) {
+    const { key, modRevision } = entry;
+    const revision = notes.get(key) ?? modRevision;
+    if (modRevision !== revision) {
+      missed.set(key, `${key} has revision ${modRevision}, acknowledged was ${revision}`);
+    } else if (entry.text() !== valueOf(key)) {
+      missed.set(key, `${key} has another value`);
+    } else {
+      missed.delete(key);
+    }
+  }
+  return [...missed.values()];
+}
+
+/** @param {string} key */
+function valueOf(key) {
+  const isLarge = Number(key.slice(PREFIX.length)) % LARGE_EVERY === 0;
+  return `value of ${key}, `.repeat(isLarge ? LARGE_REPEATS : 1);
+}

@@ -1,0 +1,269 @@
+/** Rows 36 to 43, 53 and 54: corruption to the files of one follower while the clients continue. */
+import { cp, open, readdir, rename, rm, stat, truncate } from 'node:fs/promises';
+import path from 'node:path';
+
+import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
+import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
+import type { LocalNode } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { processesOf } from './operators.ts';
+import type { Scenario } from './scenario.ts';
+import { E_MS } from './scenario.ts';
+import type { ScenarioContext } from './scenario-context.ts';
+
+const BACK_WITHIN_MS = 10_000;
+/** The smallest allowed value. The other nodes keep their whole logs for the audit. */
+const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];
+const INTERRUPTIONS = 5;
+
+const usual = { nodes: 3, minOperations: 40 } as const;
+const needs = ['kill9', 'restart'] as const;
+/** Writes 64 KiB of log quickly. */
+const load = { valueBytes: 8_000 };
+
+export const lyingDisk: Scenario = {
+  ...usual,
+  row: 36,
+  name: 'the disk of a follower says that it synced, and did not; then a power cut',
+  guarantee: 'no acknowledged write lost, and the follower fetches the missing ones',
+  needs: ['lieAboutSync', 'powerCut', 'restart'],
+  async run(context) {
+    const [follower] = context.take((await context.roles()).followers, 1);
+    await context.cluster.lieAboutSync(follower);
+    await context.sleep(500);
+    await context.cluster.powerCut(follower);
+    context.proveFaults(2);
+    const sinceMs = context.now;
+    await context.cluster.restart(follower);
+    context.measureMs('the node served again after', context.now - sinceMs, { atMost: BACK_WITHIN_MS });
+  },
+};
+
+export const tornWrite: Scenario = {
+  ...usual,
+  row: 37,
+  name: 'the last write of a killed follower is torn',
+  guarantee: 'it starts, and fetches the lost write from the others',
+  needs,
+  run: (context) => corruptAndRestart(context, { corruption: tearLog }),
+};
+
+export const corruptedLog: Scenario = {
+  ...usual,
+  row: 38,
+  name: 'a bit flips in the log of a follower',
+  guarantee: 'it detects the corruption, takes no part until it has recovered, and needs no operator',
+  needs,
+  run: (context) => corruptAndRestart(context, { corruption: flipInLog, says: 'REPAIRING' }),
+};
+
+export const corruptedSnapshot: Scenario = {
+  ...usual,
+  row: 40,
+  name: 'a bit flips in the newest snapshot of a follower',
+  guarantee: 'it detects the corruption, and starts from another snapshot',
+  needs,
+  load,
+  async run(context) {
+    const follower = await snapshotting(context);
+    await corruptAndRestart(context, {
+      follower,
+      corruption: flipInSnapshot,
+      says: 'falling back to an older snapshot',
+    });
+  },
+};
+
+export const corruptedVote: Scenario = {
+  ...usual,
+  row: 41,
+  name: 'a bit flips in the hard state of a follower',
+  guarantee:
+    'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
+  needs,
+  run: (context) => corruptAndRestart(context, { corruption: flipInVote, says: 'the hard state' }),
+};
+
+export const directoryDeleted: Scenario = {
+  ...usual,
+  row: 42,
+  name: 'the data directory of a follower is deleted, and the same id comes back',
+  guarantee: 'it rejoins with the same command',
+  needs: ['wipe'],
+  async run(context) {
+    const cluster = processesOf(context);
+    const [follower] = context.take((await context.roles()).followers, 1);
+    const node = cluster.node(follower.id);
+    await cluster.wipe(follower);
+    context.proveFaults(1);
+    const sinceMs = context.now;
+    await node.start();
+    context.measureMs('the node served again after', context.now - sinceMs, { atMost: BACK_WITHIN_MS });
+  },
+};
+
+export const olderCopy: Scenario = {
+  ...usual,
+  row: 43,
+  name: 'an older copy of its data directory is put back under a follower',
+  guarantee: 'the others detect that, and it fetches what it had acknowledged since',
+  needs: ['stop', 'restart'],
+  async run(context) {
+    const cluster = processesOf(context);
+    const [follower] = context.take((await context.roles()).followers, 1);
+    const node = cluster.node(follower.id);
+    const copy = `${node.dataDir}.copy`;
+    await cluster.stop(follower);
+    await cp(node.dataDir, copy, { recursive: true });
+    await cluster.restart(follower);
+    await context.sleep(1_000);
+    await corruptAndRestart(context, {
+      follower: node,
+      async corruption(dataDir) {
+        await rm(dataDir, { recursive: true });
+        await rename(copy, dataDir);
+      },
+    });
+    await waitFor('somebody notices', () => (says(node, 'is an older copy') ? true : undefined));
+  },
+};
+
+export const snapshotInterrupted: Scenario = {
+  ...usual,
+  row: 53,
+  name: `a follower that makes snapshots all the time is killed ${INTERRUPTIONS} times`,
+  guarantee: 'each restart succeeds from a complete snapshot',
+  needs,
+  load,
+  async run(context) {
+    const follower = await snapshotting(context);
+    for (let time = 0; time < INTERRUPTIONS; time += 1) {
+      await follower.kill9();
+      await follower.startWith(SNAPSHOTS_OFTEN);
+      await context.sleep(100 * time);
+    }
+    context.proveKills(INTERRUPTIONS);
+  },
+};
+
+export const compactionUnderReads: Scenario = {
+  ...usual,
+  row: 54,
+  name: 'a follower compacts its log again and again while clients read from it',
+  guarantee: 'every read is correct, and no write takes longer than 600 ms',
+  needs,
+  load,
+  async run(context) {
+    const follower = await snapshotting(context);
+    const before = (await follower.status()).logBaseIndex;
+    const sinceMs = context.now;
+    // The larger the state, the more must be written before the next snapshot.
+    const compactedTo = await waitFor(
+      'the log is compacted again',
+      async () => {
+        const { logBaseIndex } = await follower.status();
+        return logBaseIndex > before ? logBaseIndex : undefined;
+      },
+      30_000,
+    );
+    context.prove('the log was compacted', () => compactedTo > before);
+    await context.sleep(1_000);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+  },
+};
+
+interface DirectoryCorruption {
+  /** @default the first one */
+  readonly follower?: LocalNode;
+  readonly corruption: (dataDir: string) => Promise<void>;
+  /** A text that the node logs when it starts. */
+  readonly says?: string;
+}
+
+/**
+ * Kills the node, corrupts its files and starts it again. It must recover by itself, without delaying the
+ * clients.
+ */
+async function corruptAndRestart(
+  context: ScenarioContext,
+  { follower, corruption, says: sentence }: DirectoryCorruption,
+): Promise<void> {
+  const [first] = context.take((await context.roles()).followers, 1);
+  const node = follower ?? processesOf(context).node(first.id);
+  const sinceMs = context.now;
+  await node.kill9();
+  await corruption(node.dataDir);
+  node.wasFaulted();
+  context.proveFaults(1);
+  const startedMs = context.now;
+  await node.start();
+  context.measureMs('the node served again after', context.now - startedMs, { atMost: BACK_WITHIN_MS });
+  context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+  if (sentence !== undefined) context.prove(`it said: ${sentence}`, () => says(node, sentence));
+}
+
+/** Returns a follower that has two snapshots and takes more. */
+async function snapshotting(context: ScenarioContext): Promise<LocalNode> {
+  const [first] = context.take((await context.roles()).followers, 1);
+  const node = processesOf(context).node(first.id);
+  await node.kill9();
+  await node.startWith(SNAPSHOTS_OFTEN);
+  await waitFor(
+    'a compacted log',
+    async () => ((await node.status()).logBaseIndex > 0 ? true : undefined),
+    30_000,
+  );
+  return node;
+}
+
+function says({ log }: LocalNode, sentence: string): boolean {
+  return log.some((line) => line.includes(sentence));
+}
+
+/** LevelDB's newest log file, with the killed node's last writes. */
+async function newestLog(dataDir: string): Promise<string> {
+  const names = (await readdir(path.join(dataDir, 'log'))).filter((name) => name.endsWith('.log')).toSorted();
+  return path.join(dataDir, 'log', names.at(-1) ?? 'none');
+}
+
+async function tearLog(dataDir: string): Promise<void> {
+  const file = await newestLog(dataDir);
+  await truncate(file, (await stat(file)).size - 20);
+}
+
+async function flipInLog(dataDir: string): Promise<void> {
+  await flipHalfWay(await newestLog(dataDir));
+}
+
+async function flipInSnapshot(dataDir: string): Promise<void> {
+  const dir = path.join(dataDir, 'snapshots');
+  const ids = (await readdir(dir))
+    .filter((name) => name.endsWith('.manifest'))
+    .map((name) => name.slice(0, -9));
+  const newest = ids.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))[0];
+  await flipHalfWay(path.join(dir, newest ?? 'none'));
+}
+
+async function flipHalfWay(name: string): Promise<void> {
+  const file = await open(name, 'r+');
+  const at = (await file.stat()).size >> 1;
+  const { buffer } = await file.read(new Uint8Array(1), 0, 1, at);
+  await file.write(Uint8Array.of((buffer[0] ?? 0) ^ 1), 0, 1, at);
+  await file.close();
+}
+
+/** In a place where LevelDB itself detects no error. */
+async function flipInVote(dataDir: string): Promise<void> {
+  const engine = await LOCAL_DISK.at(dataDir).openLog({ createIfMissing: false });
+  const [record] = await engine.range(FIRST_KEY, LAST_KEY, 1, true);
+  if (record === undefined) throw new Error('there is no record of term and vote');
+  const value = Uint8Array.from(record.value);
+  value[20] = (value[20] ?? 0) ^ 1;
+  await new Promise<void>((resolve, reject) => {
+    engine.write({ deletes: [], puts: [{ key: record.key, value }] }, (error) => {
+      if (error === null) resolve();
+      else reject(error);
+    });
+  });
+  await engine.close();
+}

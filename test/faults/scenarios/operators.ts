@@ -1,0 +1,133 @@
+/**
+ * Rows 45 to 48: operators' mistakes when starting nodes. They need processes: a second process on a
+ * directory, a copy of it, or other arguments.
+ */
+import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import type { FaultNode } from '../../support/faults/faultable-cluster.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { Processes } from '../../support/harness/processes.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import type { Scenario } from './scenario.ts';
+import type { ScenarioContext } from './scenario-context.ts';
+
+const REJECTED_WITHIN_MS = 5_000;
+
+export const directoryTwice: Scenario = {
+  row: 45,
+  name: 'a second process on the data directory of a node that runs',
+  guarantee: 'it ends with DATA_LOCKED, and the first one continues',
+  nodes: 3,
+  needs: ['kill9'],
+  minOperations: 30,
+  async run(context) {
+    const cluster = processesOf(context);
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
+    const second = await cluster.backend.launchBeside(leader, { data: cluster.node(leader.id).dataDir });
+    const { code } = await second.exit;
+    context.measureMs('it ended after', context.now - sinceMs, { atMost: REJECTED_WITHIN_MS });
+    context.prove('it said DATA_LOCKED', () => second.log.some((line) => line.includes('DATA_LOCKED')));
+    if (code === 0) context.addViolation('it ended as if all were well');
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    await context.sleep(300);
+  },
+};
+
+export const nodeTwice: Scenario = {
+  row: 46,
+  name: 'the same node on two machines: a copy of its directory, started beside it',
+  guarantee: 'the copy exits with MEMBER_RUNNING, the original continues, and no acknowledged write is lost',
+  nodes: 3,
+  needs: ['stop', 'restart'],
+  minOperations: 30,
+  async run(context) {
+    const cluster = processesOf(context);
+    // The node with the smallest id connects to the others, so both it and its copy will do that.
+    const [original] = cluster.nodes;
+    if (original === undefined) throw new Error('there are nodes');
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
+    try {
+      await cluster.stop(original);
+      await cp(cluster.node(original.id).dataDir, dir, { recursive: true });
+      await cluster.restart(original);
+      const copy = await cluster.backend.launchBeside(original, { data: dir });
+      await waitFor('the exit of the copy', () => (copy.alive ? undefined : true));
+      context.prove('it said MEMBER_RUNNING', () => copy.log.some((line) => line.includes('MEMBER_RUNNING')));
+      if (!original.alive) context.addViolation('the original exited');
+      await context.timeToService(context.now);
+    } finally {
+      await rm(dir, { recursive: true });
+    }
+  },
+};
+
+export const wrongCluster: Scenario = {
+  row: 47,
+  name: 'a node started with the name of another cluster',
+  guarantee: 'rejected with WRONG_CLUSTER before any Raft message; the others continue',
+  nodes: 3,
+  needs: ['wipe', 'kill9'],
+  minOperations: 30,
+  async run(context) {
+    const cluster = processesOf(context);
+    const { followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
+    await cluster.stop(follower);
+    const sinceMs = context.now;
+    const extra = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
+    await waitForLogLine(cluster, [follower], 'WRONG_CLUSTER', extra.log);
+    context.prove('it was rejected', () => extra.log.some((line) => line.includes('WRONG_CLUSTER')));
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    if (extra.alive) await extra.kill9();
+    await cluster.restart(follower);
+    await context.sleep(300);
+  },
+};
+
+export const settingMismatches: Scenario = {
+  row: 48,
+  name: 'a node restarted with another election timeout',
+  guarantee: 'it serves, and every node reports the different setting',
+  nodes: 3,
+  needs: ['stop', 'restart'],
+  minOperations: 30,
+  async run(context) {
+    const cluster = processesOf(context);
+    const { followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
+    await cluster.stop(follower);
+    await cluster.node(follower.id).startWith(['--max-election-timeout-ms', '700']);
+    for (const node of cluster.nodes) {
+      await waitFor(`${node.id} names the setting`, async () => {
+        const { settingMismatches: named } = await cluster.status(node);
+        return named.some((each) => each.includes('maxElectionTimeoutMs')) ? true : undefined;
+      });
+    }
+    context.prove(`${follower.id} was restarted`, (_, { nodes }) =>
+      nodes.some(({ id, starts }) => id === follower.id && starts > 1),
+    );
+    await context.timeToServiceOnAll(context.now);
+    await cluster.stop(follower);
+    await cluster.restart(follower);
+  },
+};
+
+export function processesOf({ cluster }: ScenarioContext): Cluster {
+  if (cluster instanceof Cluster && cluster.backend instanceof Processes) return cluster;
+  throw new Error('this scenario needs a cluster of processes');
+}
+
+async function waitForLogLine(
+  cluster: Cluster,
+  nodes: readonly FaultNode[],
+  code: string,
+  also: readonly string[] = [],
+): Promise<void> {
+  await waitFor(`somebody says ${code}`, async () => {
+    const logs = await Promise.all(nodes.map((node) => cluster.logLines(node)));
+    return [...logs, also].flat().some((line) => line.includes(code)) ? true : undefined;
+  });
+}
