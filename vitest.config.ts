@@ -1,5 +1,5 @@
 /**
- * One project for each tier (`vitest --project unit`). `scripts/test.mjs` sets the variables below; without
+ * One project for each tier (`vitest --project unit`). `scripts/test.ts` sets the variables below; without
  * them vitest runs the long tests too, and assumes that the machine lacks nothing.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -7,8 +7,8 @@ import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 import { plainExports } from './test/support/plain-exports.ts';
-import { Reporter } from './test/support/suite/reporter.mjs';
-import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
+import { Reporter } from './test/support/suite/reporter.ts';
+import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.ts';
 
 // Workers inherit the environment, and their `fetch` must reach local nodes without a proxy.
 delete process.env['NODE_USE_ENV_PROXY'];

@@ -3,20 +3,20 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
-const METRICS = /** @type {const} */ (['lines', 'branches', 'functions']);
+const METRICS = ['lines', 'branches', 'functions'] as const;
 
-/** @type {Record<string, Record<(typeof METRICS)[number], { total: number, covered: number }>>} */
-const { total: _, ...files } = JSON.parse(
+const {
+  total: _,
+  ...files
+}: Record<string, Record<(typeof METRICS)[number], { total: number; covered: number }>> = JSON.parse(
   readFileSync(path.join(ROOT, 'coverage/coverage-summary.json'), 'utf8'),
 );
 
-/** @param {string} file */
-function directoryOf(file) {
+function directoryOf(file: string) {
   return path.relative(path.join(ROOT, 'src'), file).split(path.sep)[0] ?? '';
 }
 
-/** @param {string} directory @param {(typeof METRICS)[number]} metric */
-function percentOf(directory, metric) {
+function percentOf(directory: string, metric: (typeof METRICS)[number]) {
   let covered = 0;
   let total = 0;
   for (const [file, counts] of Object.entries(files)) {
@@ -27,8 +27,7 @@ function percentOf(directory, metric) {
   return total === 0 ? '-' : `${((100 * covered) / total).toFixed(1)}%`;
 }
 
-/** @param {string} label @param {readonly string[]} cells */
-function printRow(label, cells) {
+function printRow(label: string, cells: readonly string[]) {
   process.stdout.write(`${label.padEnd(10)}${cells.map((cell) => cell.padStart(11)).join('')}\n`);
 }
 

@@ -4,11 +4,6 @@
  * A failed step does not prevent later steps, unless they need the build. The last line is exactly
  * `N passed, N failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed, and 2
  * for wrong arguments.
- * @typedef {import('../test/support/suite/capabilities.mjs').CapabilityName} CapabilityName
- * @typedef {import('../test/support/suite/capabilities.mjs').Lacks} Lacks
- * @typedef {import('../test/support/suite/summary.mjs').Outcome} Outcome
- * @typedef {Readonly<Record<string, string>>} Env
- * @typedef {{ readonly full: boolean, readonly strict: boolean, readonly named: readonly string[] }} Options
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
@@ -17,16 +12,23 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { withEngine } from '../test/support/engine/engine.mjs';
-import { EngineMissing } from '../test/support/engine/missing.mjs';
-import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.mjs';
-import { CAPABILITIES, missingReason } from '../test/support/suite/capabilities.mjs';
-import { summarize } from '../test/support/suite/summary.mjs';
-import { TIERS } from '../test/support/suite/tiers.mjs';
+import { withEngine } from '../test/support/engine/engine.ts';
+import { EngineMissing } from '../test/support/engine/missing.ts';
+import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.ts';
+import type { CapabilityName, Lacks } from '../test/support/suite/capabilities.ts';
+import { CAPABILITIES, missingReason } from '../test/support/suite/capabilities.ts';
+import type { Outcome } from '../test/support/suite/summary.ts';
+import { summarize } from '../test/support/suite/summary.ts';
+import type { Tier } from '../test/support/suite/tiers.ts';
+import { TIERS } from '../test/support/suite/tiers.ts';
+
+export type Env = Readonly<Record<string, string>>;
+
+export type Options = { readonly full: boolean; readonly strict: boolean; readonly named: readonly string[] };
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 /** The minimum version in `engines.node`. */
-const MIN_NODE = /** @type {const} */ ([20, 19]);
+const MIN_NODE = [20, 19] as const;
 const TESTED = TIERS.filter(({ campaign }) => campaign !== true);
 const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
 
@@ -68,9 +70,9 @@ async function main() {
   return green ? 0 : 1;
 }
 
-/** Returns the exit code if there is nothing to run. @returns {Options | number} */
-function parseOptions() {
-  const flag = /** @type {const} */ ({ type: 'boolean', default: false });
+/** Returns the exit code if there is nothing to run. */
+function parseOptions(): Options | number {
+  const flag = { type: 'boolean', default: false } as const;
   try {
     const { values, positionals } = parseArgs({
       options: { full: flag, strict: flag, help: flag },
@@ -90,8 +92,7 @@ function parseOptions() {
   }
 }
 
-/** @param {Options} options @returns {Promise<{ outcomes: readonly Outcome[], lacks: Lacks }>} */
-async function runAll({ full, named }) {
+async function runAll({ full, named }: Options): Promise<{ outcomes: readonly Outcome[]; lacks: Lacks }> {
   const tiers = TESTED.filter(({ name }) => named.length === 0 || named.includes(name));
   const wanted = [...new Set(tiers.flatMap(({ needs = [] }) => needs))].filter(
     (name) => full || CAPABILITIES[name].onlyFull !== true,
@@ -113,8 +114,8 @@ async function runAll({ full, named }) {
   return { outcomes: [built, ...(await checks), ...outcomes], lacks };
 }
 
-/** @param {boolean} whole all tiers run */
-async function build(whole) {
+/** @param whole all tiers run */
+async function build(whole: boolean) {
   // Otherwise files that were removed from src/ would stay in dist/ and in the package.
   if (whole) await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
   return await step('build', ['run', 'build']);
@@ -127,16 +128,15 @@ async function checkSources() {
   ];
 }
 
-/** @param {string} title @param {readonly string[]} args for npm */
-async function step(title, args) {
+/** @param args for npm */
+async function step(title: string, args: readonly string[]) {
   heading(title);
   const outcome = outcomeOf(title, await execute('npm', ['--silent', ...args]));
   print(outcome.state === 'passed' ? 'ok' : 'FAILED');
   return outcome;
 }
 
-/** @param {readonly CapabilityName[]} wanted @param {Lacks} lacks */
-function printMachine(wanted, lacks) {
+function printMachine(wanted: readonly CapabilityName[], lacks: Lacks) {
   heading(`this machine: ${process.platform} ${process.arch}, Node ${process.versions.node}`);
   for (const name of wanted) {
     print(`${lacks[name] === undefined ? 'yes' : 'NO '}  ${name.padEnd(10)}  ${CAPABILITIES[name].offers}`);
@@ -144,23 +144,19 @@ function printMachine(wanted, lacks) {
   }
 }
 
-/**
- * Checks what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
- * @param {readonly CapabilityName[]} wanted
- * @param {(lacks: Lacks, env: Env) => Promise<readonly Outcome[]>} use
- */
-async function withMachine(wanted, use) {
-  /** @type {Partial<Record<CapabilityName, string>>} */
-  const lacks = {};
+/** Checks what the machine offers, and calls `use` while the Docker Engine runs, if there is one. */
+async function withMachine(
+  wanted: readonly CapabilityName[],
+  use: (lacks: Lacks, env: Env) => Promise<readonly Outcome[]>,
+) {
+  const lacks: Partial<Record<CapabilityName, string>> = {};
   for (const name of wanted) {
     const lack = await missingReason(CAPABILITIES[name]);
     if (lack !== null) lacks[name] = lack;
   }
-  /** @type {Outcome[]} */
-  const outcomes = [];
+  const outcomes: Outcome[] = [];
   let used = false;
-  /** @param {Env} env */
-  const proceed = async (env) => {
+  const proceed = async (env: Env) => {
     used = true;
     outcomes.push(...(await use(lacks, env)));
   };
@@ -179,12 +175,7 @@ async function withMachine(wanted, use) {
   return { outcomes, lacks };
 }
 
-/**
- * @param {readonly import('../test/support/suite/tiers.mjs').Tier[]} tiers
- * @param {Env} env
- * @returns {Promise<readonly Outcome[]>}
- */
-async function runTests(tiers, env) {
+async function runTests(tiers: readonly Tier[], env: Env): Promise<readonly Outcome[]> {
   heading('tests');
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
   const file = path.join(dir, 'outcomes.json');
@@ -193,8 +184,7 @@ async function runTests(tiers, env) {
   const args = tiers.map(({ name }) => `--project=${name}*`);
   try {
     const code = await execute(process.execPath, [...vitest, ...args], { ...env, QUORATE_OUTCOMES: file });
-    /** @type {Outcome[]} */
-    const outcomes = JSON.parse(await readFile(file, 'utf8').catch(() => '[]'));
+    const outcomes: Outcome[] = JSON.parse(await readFile(file, 'utf8').catch(() => '[]'));
     // A file that cannot be loaded, or an unhandled rejection, fails the run without failing a test.
     const unexplained = code !== 0 && !outcomes.some(({ state }) => state === 'failed');
     if (unexplained) outcomes.push(outcomeOf('vitest reports an error outside of the tests', code));
@@ -205,8 +195,7 @@ async function runTests(tiers, env) {
   }
 }
 
-/** @param {string} title @param {number} code @returns {Outcome} */
-function outcomeOf(title, code) {
+function outcomeOf(title: string, code: number): Outcome {
   return {
     file: 'step',
     title,
@@ -217,13 +206,8 @@ function outcomeOf(title, code) {
   };
 }
 
-/**
- * @param {string} program
- * @param {readonly string[]} args
- * @param {Env} [env]
- * @returns {Promise<number>} its exit code
- */
-function execute(program, args, env = {}) {
+/** @returns its exit code */
+function execute(program: string, args: readonly string[], env: Env = {}): Promise<number> {
   return new Promise((resolve) => {
     const child = spawn(program, args, {
       cwd: ROOT,
@@ -238,18 +222,15 @@ function execute(program, args, env = {}) {
   });
 }
 
-/** @param {string} version */
-function nodeIsSupported(version) {
+function nodeIsSupported(version: string) {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > MIN_NODE[0] || (major === MIN_NODE[0] && minor >= MIN_NODE[1]);
 }
 
-/** @param {string} title */
-function heading(title) {
+function heading(title: string) {
   print(`\n== ${title} `.padEnd(100, '='));
 }
 
-/** @param {string} line */
-function print(line) {
+function print(line: string) {
   process.stdout.write(`${line}\n`);
 }

@@ -51,10 +51,10 @@ jobs:
           echo "To repeat this run: QUORATE_SEED=$seed npm run test:full -- --strict" | tee -a "$GITHUB_STEP_SUMMARY"
       - run: npm run test:full -- --strict
       # The tests have built the package.
-      - run: node scripts/campaigns/bit-flips.mjs
-      - run: node scripts/campaigns/file-corruption.mjs
+      - run: node scripts/campaigns/bit-flips.ts
+      - run: node scripts/campaigns/file-corruption.ts
       # The tests have downloaded etcd. Their own run of the fuzzer is short, and always has the same seed.
-      - run: node scripts/campaigns/etcd-fuzz.mjs --calls 20000 --seed "$QUORATE_SEED"
+      - run: node scripts/campaigns/etcd-fuzz.ts --calls 20000 --seed "$QUORATE_SEED"
 
   fault-matrix:
     runs-on: ubuntu-latest
@@ -77,7 +77,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: git config --system --add safe.directory '*'
       - run: npm ci --ignore-scripts
-      - run: node test/support/engine/run.mjs npm run matrix
+      - run: node test/support/engine/run.ts npm run matrix
 
   model-checker:
     runs-on: ubuntu-latest
@@ -88,7 +88,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
       - run: npm run build
-      - run: node --max-old-space-size=6000 scripts/campaigns/explore.mjs
+      - run: node --max-old-space-size=6000 scripts/campaigns/explore.ts
 
   # The tests run the attacks only at a small size, against nodes with a small heap.
   attacks:
@@ -101,8 +101,8 @@ jobs:
       - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
       - run: npm run build
-      - run: node scripts/campaigns/attacks.mjs --ignore-misses
-      - run: node scripts/campaigns/attacks.mjs --ignore-misses --anonymous
+      - run: node scripts/campaigns/attacks.ts --ignore-misses
+      - run: node scripts/campaigns/attacks.ts --ignore-misses --anonymous
 
   # Shows only that the benchmarks still run. A shared runner is too noisy to measure on.
   benchmarks:
@@ -116,8 +116,8 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - run: npm ci --ignore-scripts
       - run: npm run bench -- --workloads all --scale 0.01 --warm-up 2 --seconds 0.5 --repeats 1
-      - run: node scripts/bench/profile.mjs W2 --seconds 1
-      - run: node --expose-gc scripts/bench/kv.mjs --keys 20000
-      - run: node scripts/bench/store-size.mjs --keys 20000
-      - run: node scripts/bench/fleet-restarts.mjs --clients 50
-      - run: node scripts/bench/many-clients.mjs
+      - run: node scripts/bench/profile.ts W2 --seconds 1
+      - run: node --expose-gc scripts/bench/kv.ts --keys 20000
+      - run: node scripts/bench/store-size.ts --keys 20000
+      - run: node scripts/bench/fleet-restarts.ts --clients 50
+      - run: node scripts/bench/many-clients.ts

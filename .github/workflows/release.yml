@@ -31,7 +31,7 @@ jobs:
       - uses: azure/setup-helm@v5
       # This also checks that the names on npm are ours. Every job that publishes waits for it.
       - id: tag
-        run: node scripts/release/check-tag.mjs "$GITHUB_REPOSITORY" "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
+        run: node scripts/release/check-tag.ts "$GITHUB_REPOSITORY" "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
       - run: npm run release
       - uses: actions/upload-artifact@v7
         with:
@@ -125,4 +125,4 @@ jobs:
         with:
           name: release
           path: release
-      - run: node scripts/release/publish-packages.mjs --provenance
+      - run: node scripts/release/publish-packages.ts --provenance

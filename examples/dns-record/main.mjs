@@ -7,13 +7,13 @@ import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { findProgram } from '../../test/support/engine/system-packages.mjs';
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { freePorts } from '../../test/support/harness/free-ports.mjs';
-import { MAIN } from '../../test/support/harness/local-node.mjs';
-import { ProcessGroup } from '../../test/support/harness/process-group.mjs';
-import { SupervisedProcess } from '../../test/support/harness/supervised-process.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.ts';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { freePorts } from '../../test/support/harness/free-ports.ts';
+import { MAIN } from '../../test/support/harness/local-node.ts';
+import { ProcessGroup } from '../../test/support/harness/process-group.ts';
+import { SupervisedProcess } from '../../test/support/harness/supervised-process.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
 
 const NAME = 'db.example.test';
 const ADDRESSES = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];

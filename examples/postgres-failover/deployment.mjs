@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { freeAddresses } from '../../test/support/harness/free-ports.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { freeAddresses } from '../../test/support/harness/free-ports.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
 import { Programs } from './programs.mjs';
 import { Server } from './server.mjs';
 

@@ -2,8 +2,8 @@ import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { connect } from 'quorate-kv';
 
-import { numberOf } from '../../test/support/number-of.mjs';
-import { median } from '../../test/support/trials/figures.mjs';
+import { numberOf } from '../../test/support/number-of.ts';
+import { median } from '../../test/support/trials/figures.ts';
 import { Deployment } from './deployment.mjs';
 import { Writer } from './writer.mjs';
 

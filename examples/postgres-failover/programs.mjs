@@ -9,8 +9,8 @@ import {
   howToInstall,
   missingOf,
   POSTGRES_TOOLS,
-} from '../../test/support/engine/system-packages.mjs';
-import { Leftovers } from '../../test/support/harness/leftovers.mjs';
+} from '../../test/support/engine/system-packages.ts';
+import { Leftovers } from '../../test/support/harness/leftovers.ts';
 
 const MAX_PRINTED = 3_000;
 

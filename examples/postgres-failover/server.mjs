@@ -5,7 +5,7 @@ import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
-import { findProgram } from '../../test/support/engine/system-packages.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.ts';
 
 const SETTINGS = fileURLToPath(new URL('patroni.yml', import.meta.url));
 

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
 
 const PAUSE_MS = 10;
 const INSERT = 'INSERT INTO payments DEFAULT VALUES RETURNING id;\n';

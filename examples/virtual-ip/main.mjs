@@ -16,10 +16,10 @@ import {
   howToInstall,
   missingOf,
   NAMESPACE_TOOLS,
-} from '../../test/support/engine/system-packages.mjs';
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { MAIN } from '../../test/support/harness/local-node.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
+} from '../../test/support/engine/system-packages.ts';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { MAIN } from '../../test/support/harness/local-node.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
 import { BRIDGE, Host, ip } from './host.mjs';
 
 const SUBNET = '198.18.0';

@@ -1,16 +1,18 @@
 /**
  * Draws ratios to etcd as SVG bars on a logarithmic axis. A bar points to the right where Quorate is better.
  */
-import { median } from '../../test/support/trials/figures.mjs';
+import { median } from '../../test/support/trials/figures.ts';
 
-/**
- * @typedef {object} Bar
- * @property {string} title
- * @property {string} quantity what is compared, such as `time`
- * @property {boolean} isLessBetter
- * @property {readonly number[]} ratios one for each repeat
- * @property {readonly number[]} earlyRatios the same for the first seconds of a load; may be empty
- */
+export interface Bar {
+  title: string;
+  /** What is compared, such as `time` */
+  quantity: string;
+  isLessBetter: boolean;
+  /** One for each repeat */
+  ratios: readonly number[];
+  /** The same for the first seconds of a load; may be empty */
+  earlyRatios: readonly number[];
+}
 
 const WIDTH = 1_000;
 const MARGIN = 20;
@@ -40,12 +42,8 @@ const STYLE = `
     .mark { stroke: #e6edf3 }
   }`;
 
-/**
- * Sorts the bars from the largest win to the largest loss.
- * @param {string} title
- * @param {readonly Bar[]} bars
- */
-export function chart(title, bars) {
+/** Sorts the bars from the largest win to the largest loss. */
+export function chart(title: string, bars: readonly Bar[]) {
   const bottom = HEAD_HEIGHT + bars.length * ROW_HEIGHT;
   const sorted = bars.toSorted((a, b) => xOf(b, median(b.ratios)) - xOf(a, median(a.ratios)));
   return [
@@ -62,8 +60,7 @@ export function chart(title, bars) {
   ].join('\n');
 }
 
-/** @param {number} doublings @param {number} bottom */
-function tickAt(doublings, bottom) {
+function tickAt(doublings: number, bottom: number) {
   const x = CENTER + doublings * DOUBLING_WIDTH;
   return [
     `<line class="grid" x1="${x}" x2="${x}" y1="${HEAD_HEIGHT}" y2="${bottom}"/>`,
@@ -71,8 +68,8 @@ function tickAt(doublings, bottom) {
   ].join('');
 }
 
-/** @param {Bar} bar @param {number} y of its middle */
-function barAt(bar, y) {
+/** @param y of its middle */
+function barAt(bar: Bar, y: number) {
   const { title, quantity, ratios, earlyRatios } = bar;
   const x = xOf(bar, median(ratios));
   return [
@@ -86,13 +83,11 @@ function barAt(bar, y) {
   ].join('');
 }
 
-/** @param {Bar} bar @param {number} ratio */
-function xOf({ isLessBetter }, ratio) {
+function xOf({ isLessBetter }: Bar, ratio: number) {
   const doublings = Math.log2(isLessBetter ? 1 / ratio : ratio);
   return Math.round(CENTER + DOUBLING_WIDTH * Math.max(-MAX_DOUBLINGS, Math.min(MAX_DOUBLINGS, doublings)));
 }
 
-/** @param {string} text */
-function escaped(text) {
+function escaped(text: string) {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }

@@ -2,22 +2,19 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import { attempt } from '../../test/support/engine/command.mjs';
+import { attempt } from '../../test/support/engine/command.ts';
 
 export const THIS_CHECKOUT = path.resolve(import.meta.dirname, '../..');
 
-/** @param {string} checkout */
-export function commandLineOf(checkout) {
+export function commandLineOf(checkout: string) {
   return path.join(checkout, 'dist/bin/quorate.js');
 }
 
-/** @param {string} checkout @returns {Promise<typeof import('quorate-kv')>} */
-export async function sdkOf(checkout) {
+export async function sdkOf(checkout: string): Promise<typeof import('quorate-kv')> {
   return await import(pathToFileURL(path.join(checkout, 'dist/client/index.js')).href);
 }
 
-/** @param {string} checkout */
-export async function commitOf(checkout) {
+export async function commitOf(checkout: string) {
   const commit = await attempt('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: checkout });
   return commit?.trim() ?? 'unknown';
 }

@@ -1,34 +1,33 @@
 /** One cluster of a contender, with its load generator. */
-import { WarmGenerator } from './generator.mjs';
-import { KEY_COUNT } from './keys.mjs';
-import { fill } from './scenarios/fill.mjs';
-import { assertSecured } from './scenarios/secured.mjs';
-import { PHASES } from './workloads.mjs';
+import { WarmGenerator } from './generator.ts';
+import { KEY_COUNT } from './keys.ts';
+import { fill } from './scenarios/fill.ts';
+import { assertSecured } from './scenarios/secured.ts';
+import type { Trial, Workload } from './workloads.ts';
+import { PHASES } from './workloads.ts';
 
-/**
- * @typedef {import('./workloads.mjs').Workload} Workload
- * @typedef {import('./workloads.mjs').Trial} Trial
- * @typedef {Omit<Trial, 'instance' | 'generator'>} Entrant a contender with the settings of the run
- */
+/** A contender with the settings of the run */
+export type Entrant = Omit<Trial, 'instance' | 'generator'>;
 
 export class Cluster {
   #entrant;
   #generator;
-  /** @type {Trial['instance'] | undefined} */
-  #instance;
+  #instance: Trial['instance'] | undefined;
   #isFilled = false;
 
-  /** @param {Entrant} entrant */
-  constructor(entrant) {
+  constructor(entrant: Entrant) {
     this.#entrant = entrant;
     this.#generator = new WarmGenerator(entrant.name);
   }
 
-  /**
-   * Starts the cluster for its first workload, and fills it for the first one that needs keys.
-   * @param {Workload} workload @returns {Promise<Trial>}
-   */
-  async prepare({ phase, nodes = 3, canDelayFsync = false, hasQuorateTimeouts = false, plain }) {
+  /** Starts the cluster for its first workload, and fills it for the first one that needs keys. */
+  async prepare({
+    phase,
+    nodes = 3,
+    canDelayFsync = false,
+    hasQuorateTimeouts = false,
+    plain,
+  }: Workload): Promise<Trial> {
     const { contender, scale } = this.#entrant;
     const isSecured = plain !== undefined;
     this.#instance ??= await contender.start(nodes, { canDelayFsync, hasQuorateTimeouts, isSecured });

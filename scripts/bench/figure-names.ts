@@ -1,8 +1,9 @@
-/**
- * All figures that a workload can return, with the names for the report.
- * @typedef {keyof typeof FIGURES} FigureName
- * @typedef {Partial<Record<FigureName, number>>} Figures
- */
+/** All figures that a workload can return, with the names for the report. */
+
+export type FigureName = keyof typeof FIGURES;
+
+export type Figures = Partial<Record<FigureName, number>>;
+
 export const FIGURES = {
   opsPerSecond: 'ops/s',
   earlyPerSecond: 'initial ops/s',
@@ -104,27 +105,23 @@ export const FIGURES = {
 };
 
 /** The phases of the maintenance workload, in order. `phase` is the prefix of their figures' names. */
-export const MAINTENANCE_PHASES = /** @type {const} */ ([
+export const MAINTENANCE_PHASES = [
   { phase: 'steady', about: 'no maintenance' },
   { phase: 'backup', about: 'backup' },
   { phase: 'followerRestart', about: 'follower restart' },
   { phase: 'leaderKill', about: 'leader kill' },
   { phase: 'replacement', about: 'node replacement' },
-]);
+] as const;
 
 /** In the order of the report's columns. */
 export const FIGURE_NAMES = Object.keys(FIGURES).filter(isFigureName);
 
-/** @param {string} name @returns {name is FigureName} */
-function isFigureName(name) {
+function isFigureName(name: string): name is FigureName {
   return name in FIGURES;
 }
 
-/**
- * The compared figures for which less is better, and what each measures.
- * @type {Partial<Record<FigureName, string>>}
- */
-export const COSTS = {
+/** The compared figures for which less is better, and what each measures. */
+export const COSTS: Partial<Record<FigureName, string>> = {
   killMs: 'time',
   freezeMs: 'time',
   finalP50Ms: 'time',

@@ -2,7 +2,7 @@
  * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a
  * SIGKILL.
  *
- *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--processes 2] [--pause-seconds 30] [--checkout ../before]
+ *   npm run --silent build && node scripts/bench/fleet-restarts.ts [--clients 2000] [--processes 2] [--pause-seconds 30] [--checkout ../before]
  *
  * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart
  * deleted a registration, or if a change did not reach every client.
@@ -10,12 +10,13 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import type { Db } from 'quorate-kv';
 
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { figure } from '../../test/support/trials/figures.mjs';
-import { commandLineOf, THIS_CHECKOUT } from './checkout.mjs';
-import { EXPIRY_MS, Fleet, TTL_MS } from './fleet/fleet.mjs';
-import { epochMs } from './generator.mjs';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { figure } from '../../test/support/trials/figures.ts';
+import { commandLineOf, THIS_CHECKOUT } from './checkout.ts';
+import { EXPIRY_MS, Fleet, TTL_MS } from './fleet/fleet.ts';
+import { epochMs } from './generator.ts';
 
 const CHANGE_TIMEOUT_MS = 120_000;
 const EXPIRING_KEY = 'expiring';
@@ -58,8 +59,7 @@ try {
   await cluster.dispose();
 }
 
-/** @param {Fleet} fleet */
-async function restartInTurn(fleet) {
+async function restartInTurn(fleet: Fleet) {
   for (const node of cluster.nodes) {
     await cluster.stop(node);
     await cluster.restart(node);
@@ -70,8 +70,7 @@ async function restartInTurn(fleet) {
   }
 }
 
-/** @param {import('quorate-kv').Db} db */
-async function untilKeyExpires(db) {
+async function untilKeyExpires(db: Db) {
   while ((await db.get(EXPIRING_KEY, { timeoutMs: CHANGE_TIMEOUT_MS })) !== undefined) await sleep(200);
 }
 
@@ -80,13 +79,8 @@ async function restartAll() {
   await cluster.startAll();
 }
 
-/**
- * All times count from the first signal.
- * @param {Fleet} fleet
- * @param {string} name
- * @param {() => Promise<void>} restart
- */
-async function measure(fleet, name, restart) {
+/** All times count from the first signal. */
+async function measure(fleet: Fleet, name: string, restart: () => Promise<void>) {
   const before = { deleted: fleet.deleted, losses: fleet.losses };
   const db = await cluster.connect();
   await db.put(EXPIRING_KEY, '', { ttlMs: TTL_MS, timeoutMs: CHANGE_TIMEOUT_MS });

@@ -7,24 +7,24 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
-import { cpuBetween, readCpu } from './processes.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
+import type { Contender } from './contenders/list.ts';
+import type { Order, Result } from './load.ts';
+import type { CpuReading, CpuShare } from './processes.ts';
+import { cpuBetween, readCpu } from './processes.ts';
 
-/**
- * @typedef {import('./load.mjs').Order} Order
- * @typedef {import('./load.mjs').Result} Result
- * @typedef {{ key: number, begunAt: number, answeredAt: number }} Ack times in milliseconds of the epoch
- * @typedef {{ result: Result, cpu: import('./processes.mjs').CpuShare | null }} Measured
- */
+/** Times in milliseconds of the epoch */
+export type Ack = { key: number; begunAt: number; answeredAt: number };
+
+export type Measured = { result: Result; cpu: CpuShare | null };
 
 /** The load generator for Node. */
-export const LOAD = fileURLToPath(new URL('load.mjs', import.meta.url));
+export const LOAD = fileURLToPath(new URL('load.ts', import.meta.url));
 
 /** The first seconds of a load, whose rate is reported beside that of the measured window. */
 export const EARLY_MS = 2_000;
 
-/** @type {Omit<Order, 'contender' | 'targets'>} */
-const DEFAULTS = {
+const DEFAULTS: Omit<Order, 'contender' | 'targets'> = {
   operation: 'put',
   putShare: 0,
   keys: 'uniform',
@@ -44,16 +44,19 @@ const DEFAULTS = {
 };
 
 export class Generator {
-  /** The newest is last. Only filled if the order asks for acknowledgements. @type {Ack[]} */
-  acks = [];
+  /** The newest is last. Only filled if the order asks for acknowledgements. */
+  acks: Ack[] = [];
   #child;
   #order;
   #lines;
   #measured;
   #exited;
 
-  /** @param {readonly string[]} command @param {Order} order @param {readonly number[]} serverPids */
-  constructor([command = process.execPath, ...args], order, serverPids) {
+  constructor(
+    [command = process.execPath, ...args]: readonly string[],
+    order: Order,
+    serverPids: readonly number[],
+  ) {
     const child = spawn(command, [...args, JSON.stringify(order)], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child = child;
     this.#order = order;
@@ -80,11 +83,8 @@ export class Generator {
     return this.#exited;
   }
 
-  /**
-   * Sends another order to a generator whose first one had `awaitsMore`, and returns its result.
-   * @param {readonly string[]} targets @param {Partial<Order>} order @param {readonly number[]} serverPids
-   */
-  async again(targets, order, serverPids) {
+  /** Sends another order to a generator whose first one had `awaitsMore`, and returns its result. */
+  async again(targets: readonly string[], order: Partial<Order>, serverPids: readonly number[]) {
     this.#child.stdin.write(`${JSON.stringify({ ...this.#order, ...DEFAULTS, ...order, targets })}\n`);
     return await this.#read(serverPids);
   }
@@ -95,13 +95,8 @@ export class Generator {
     return await this.#measured;
   }
 
-  /**
-   * Returns the first acknowledgement of a put that began at `since` or later.
-   * @param {number} since
-   * @param {number}
-   * timeoutMs
-   */
-  async firstAck(since, timeoutMs) {
+  /** Returns the first acknowledgement of a put that began at `since` or later. */
+  async firstAck(since: number, timeoutMs: number) {
     return await waitFor(
       'an acknowledged put',
       () => this.acks.find((ack) => ack.begunAt >= since),
@@ -109,13 +104,10 @@ export class Generator {
     );
   }
 
-  /** @param {readonly number[]} serverPids @returns {Promise<Measured>} */
-  async #read(serverPids) {
+  async #read(serverPids: readonly number[]): Promise<Measured> {
     const client = this.pid;
-    /** @type {import('./processes.mjs').CpuReading | null} */
-    let before = null;
-    /** @type {Measured['cpu']} */
-    let cpu = null;
+    let before: CpuReading | null = null;
+    let cpu: Measured['cpu'] = null;
     // Leaving a `for await` loop would close the lines, which the next order needs.
     for (let next = await this.#lines.next(); next.done !== true; next = await this.#lines.next()) {
       const line = next.value;
@@ -129,13 +121,16 @@ export class Generator {
 }
 
 /**
- * @param {import('./contenders/list.mjs').Contender} contender
- * @param {string} name
- * @param {readonly string[]} targets
- * @param {Partial<Order>} order what differs from the defaults
- * @param {readonly number[]} [serverPids] whose processor time counts
+ * @param order what differs from the defaults
+ * @param serverPids whose processor time counts
  */
-export async function generate(contender, name, targets, order, serverPids = []) {
+export async function generate(
+  contender: Contender,
+  name: string,
+  targets: readonly string[],
+  order: Partial<Order>,
+  serverPids: readonly number[] = [],
+) {
   const command = contender.generator === undefined ? [process.execPath, LOAD] : await contender.generator();
   return new Generator(
     command,
@@ -151,19 +146,19 @@ export async function generate(contender, name, targets, order, serverPids = [])
  */
 export class WarmGenerator {
   #name;
-  /** @type {Generator | null} */
-  #generator = null;
+  #generator: Generator | null = null;
 
-  /** @param {string} name of the contender */
-  constructor(name) {
+  /** @param name of the contender */
+  constructor(name: string) {
     this.#name = name;
   }
 
-  /**
-   * @param {import('./contenders/list.mjs').Contender} contender @param {readonly string[]} targets
-   * @param {Partial<Order>} order @param {readonly number[]} [serverPids] @returns {Promise<Measured>}
-   */
-  async measure(contender, targets, order, serverPids = []) {
+  async measure(
+    contender: Contender,
+    targets: readonly string[],
+    order: Partial<Order>,
+    serverPids: readonly number[] = [],
+  ): Promise<Measured> {
     if (contender.generator !== undefined) {
       return await (await generate(contender, this.#name, targets, order, serverPids)).measured;
     }
@@ -195,8 +190,7 @@ export function epochMs() {
   return performance.timeOrigin + performance.now();
 }
 
-/** @param {string} line @returns {Ack} */
-function ackOf(line) {
+function ackOf(line: string): Ack {
   const [, key, begunAt, answeredAt] = line.split(' ').map(Number);
   return { key: key ?? Number.NaN, begunAt: begunAt ?? Number.NaN, answeredAt: answeredAt ?? Number.NaN };
 }

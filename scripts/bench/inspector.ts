@@ -1,12 +1,18 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 
-/**
- * @typedef {{ functionName: string, url: string, lineNumber: number }} CallFrame
- * @typedef {{ id: number, callFrame: CallFrame, children?: readonly number[] }} ProfileNode
- * @typedef {{ nodes: readonly ProfileNode[], samples: readonly number[], timeDeltas: readonly number[],
- *   startTime: number, endTime: number }} Profile times in microseconds
- */
+export type CallFrame = { functionName: string; url: string; lineNumber: number };
+
+export type ProfileNode = { id: number; callFrame: CallFrame; children?: readonly number[] };
+
+/** Times in microseconds */
+export type Profile = {
+  nodes: readonly ProfileNode[];
+  samples: readonly number[];
+  timeDeltas: readonly number[];
+  startTime: number;
+  endTime: number;
+};
 
 const INTERVAL_US = 250;
 
@@ -15,13 +21,12 @@ export class Inspector {
   #socket;
   #count = 0;
 
-  /** @param {WebSocket} socket */
-  constructor(socket) {
+  constructor(socket: WebSocket) {
     this.#socket = socket;
   }
 
-  /** @param {string} url that the process printed */
-  static async open(url) {
+  /** @param url that the process printed */
+  static async open(url: string) {
     const socket = new WebSocket(url, { perMessageDeflate: false });
     await once(socket, 'open');
     return new Inspector(socket);
@@ -33,15 +38,15 @@ export class Inspector {
     await this.#ask('Profiler.start');
   }
 
-  /** Also disconnects from the process. @returns {Promise<Profile>} */
-  async stopProfile() {
+  /** Also disconnects from the process. */
+  async stopProfile(): Promise<Profile> {
     const { profile } = await this.#ask('Profiler.stop');
     this.#socket.close();
     return profile;
   }
 
-  /** One request at a time. @param {string} method @param {object} [params] */
-  async #ask(method, params = {}) {
+  /** One request at a time. */
+  async #ask(method: string, params: object = {}) {
     this.#count += 1;
     const response = once(this.#socket, 'message');
     this.#socket.send(JSON.stringify({ id: this.#count, method, params }));

@@ -1,4 +1,6 @@
 /** Chooses among 100,000 keys of 16 bytes. The Go generator chooses in the same way. */
+import type { Order } from './load.ts';
+
 export const KEY_COUNT = 100_000;
 
 /** The exponent that YCSB uses: a tenth of the keys gets four fifths of the requests. */
@@ -10,13 +12,11 @@ const MAX_TXN = { puts: 100, bytes: 512 * 1_024 };
 /**
  * Created once. In an overload this would be a tenth of the generator's work, and the nodes need the
  * processors.
- * @type
- * {string[]}
  */
-const KEYS = [];
+const KEYS: string[] = [];
 
-/** Always returns the same key for a number. @param {number} number */
-export function keyOf(number) {
+/** Always returns the same key for a number. */
+export function keyOf(number: number) {
   const known = KEYS[number];
   if (known !== undefined) return known;
   const key = `key-${String(number).padStart(12, '0')}`;
@@ -24,26 +24,21 @@ export function keyOf(number) {
   return key;
 }
 
-/**
- * Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing).
- * @param {number} number
- */
-export function scattered(number) {
+/** Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing). */
+export function scattered(number: number) {
   return Math.imul(number, 0x9e_37_79_b1) >>> 0;
 }
 
-/** Returns the size of the transactions that load a large store. @param {number} valueBytes */
-export function putsPerTxn(valueBytes) {
+/** Returns the size of the transactions that load a large store. */
+export function putsPerTxn(valueBytes: number) {
   return Math.max(1, Math.min(MAX_TXN.puts, Math.floor(MAX_TXN.bytes / valueBytes)));
 }
 
 /**
- * @param {import('./load.mjs').Order['keys']} kind
- * @param {number} first of sequential ones
- * @param {number} [keySpace] the number of uniform ones
- * @returns {() => number}
+ * @param first of sequential ones
+ * @param keySpace the number of uniform ones
  */
-export function keyChooser(kind, first, keySpace = KEY_COUNT) {
+export function keyChooser(kind: Order['keys'], first: number, keySpace: number = KEY_COUNT): () => number {
   switch (kind) {
     case 'sequential': {
       let next = first;
@@ -70,8 +65,7 @@ function zipf() {
   return () => draws[at++ % DRAWS] ?? 0;
 }
 
-/** @param {Float64Array} sorted @param {number} value */
-function firstAbove(sorted, value) {
+function firstAbove(sorted: Float64Array, value: number) {
   let low = 0;
   let high = sorted.length - 1;
   while (low < high) {

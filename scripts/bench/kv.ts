@@ -1,6 +1,6 @@
 /**
  * Measures the state machine alone, one call at a time:
- * `npm run build && node --expose-gc scripts/bench/kv.mjs`. Keys of 16 B and values of 256 B are views of
+ * `npm run build && node --expose-gc scripts/bench/kv.ts`. Keys of 16 B and values of 256 B are views of
  * blocks of 100 writes, as they are when read from the log. With `--budget 16`, values beyond 16 MiB are in a
  * scratch file.
  */
@@ -8,13 +8,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { figure, table } from '../../test/support/trials/figures.mjs';
-
-/**
- * @typedef {import('../../src/kv/index.ts').Operation} Operation
- * @typedef {import('../../src/kv/index.ts').KeyRange} KeyRange
- * @typedef {import('../../src/kv/index.ts').StateMachine} StateMachine
- */
+import type { ScanQuery } from '../../src/kv/contract/operation-and-query-types.ts';
+import type { KeyRange, Operation, StateMachine } from '../../src/kv/index.ts';
+import { figure, table } from '../../test/support/trials/figures.ts';
 
 const KEY_BYTES = 16;
 const VALUE_BYTES = 256;
@@ -26,15 +22,16 @@ const { values: flags } = parseArgs({
 });
 const keyCount = Number(flags.keys);
 
-/** @type {typeof import('../../src/kv/index.ts')} */
-const kv = await import(new URL('../../dist/kv/index.js', import.meta.url).href);
-/** @type {typeof import('../../src/storage/index.ts')} */
-const { ScratchFile } = await import(new URL('../../dist/storage/index.js', import.meta.url).href);
+const kv: typeof import('../../src/kv/index.ts') = await import(
+  new URL('../../dist/kv/index.js', import.meta.url).href
+);
+const { ScratchFile }: typeof import('../../src/storage/index.ts') = await import(
+  new URL('../../dist/storage/index.js', import.meta.url).href
+);
 
-/** @type {string[][]} */
-const rows = [['what', 'CPU µs each', 'times', 'worst 100, ms']];
-const anyOrder = (/** @type {number} */ i) => (i * 7_919) % keyCount;
-const inOrder = (/** @type {number} */ i) => i;
+const rows: string[][] = [['what', 'CPU µs each', 'times', 'worst 100, ms']];
+const anyOrder = (i: number) => (i * 7_919) % keyCount;
+const inOrder = (i: number) => i;
 
 const ordered = newMachine();
 writes(ordered, 'put, new keys in order', keyCount, inOrder);
@@ -61,13 +58,7 @@ function newMachine() {
   });
 }
 
-/**
- * @param {StateMachine} into
- * @param {string} what
- * @param {number} count
- * @param {(i: number) => number} pick
- */
-function writes(into, what, count, pick) {
+function writes(into: StateMachine, what: string, count: number, pick: (i: number) => number) {
   let spentUs = 0;
   let worstMs = 0;
   for (let from = 0; from < count; from += WRITES_IN_BLOCK) {
@@ -81,8 +72,7 @@ function writes(into, what, count, pick) {
   rows.push([what, figure(spentUs / count), figure(count), figure(worstMs)]);
 }
 
-/** @param {string} what */
-function gets(what) {
+function gets(what: string) {
   const keys = Array.from({ length: 500_000 }, (_, i) => keyOf(anyOrder(i * 13)));
   let at = 0;
   timed(what, keys.length, () => {
@@ -91,8 +81,7 @@ function gets(what) {
   });
 }
 
-/** @param {string} what @param {boolean} keysOnly */
-function scans(what, keysOnly) {
+function scans(what: string, keysOnly: boolean) {
   const pages = 200;
   let page = 0;
   const start = () => keyOf(Math.floor((page++ * keyCount * 0.99) / pages));
@@ -104,20 +93,14 @@ function scans(what, keysOnly) {
   );
 }
 
-/** @param {string} what */
-function counters(what) {
+function counters(what: string) {
   const key = new Uint8Array(Buffer.from('counter'));
   const requests = Array.from({ length: 100 }, () => request({ type: 'increment', key, by: 1n }));
   timed(what, 1_000, () => void machine.apply(machine.appliedIndex + 1, 0, requests), requests.length);
 }
 
-/**
- * @param {string} what
- * @param {number} times
- * @param {() => void} call
- * @param {number} [size] what one call does
- */
-function timed(what, times, call, size = 1) {
+/** @param size what one call does */
+function timed(what: string, times: number, call: () => void, size: number = 1) {
   const cpu = process.cpuUsage();
   for (let i = 0; i < times; i++) call();
   rows.push([what, figure(cpuUs(cpu) / times / size), figure(times * size), '']);
@@ -125,35 +108,36 @@ function timed(what, times, call, size = 1) {
 
 /**
  * The processor time of all threads, including garbage collection. Unlike elapsed time, it hardly depends on
- * other processes. @param {NodeJS.CpuUsage} since
+ * other processes.
  */
-function cpuUs(since) {
+function cpuUs(since: NodeJS.CpuUsage) {
   const { user, system } = process.cpuUsage(since);
   return user + system;
 }
 
-/**
- * @param {{ keysOnly?: boolean, countOnly?: boolean, start?: Uint8Array }} options
- * @returns {import('../../src/kv/contract/operation-and-query-types.ts').ScanQuery}
- */
-function scanOf({ keysOnly = false, countOnly = false, start = new Uint8Array(0) }) {
+function scanOf({
+  keysOnly = false,
+  countOnly = false,
+  start = new Uint8Array(0),
+}: {
+  keysOnly?: boolean;
+  countOnly?: boolean;
+  start?: Uint8Array;
+}): ScanQuery {
   const range = { start, end: new Uint8Array(0) };
   return { type: 'scan', range, limit: 0, reverse: false, keysOnly, countOnly };
 }
 
-/** @param {number} part @returns {KeyRange} */
-function quarter(part) {
+function quarter(part: number): KeyRange {
   return { start: keyOf((keyCount / 4) * part), end: keyOf((keyCount / 4) * (part + 1)) };
 }
 
-/** @param {KeyRange} target */
-function remove(target) {
-  const operation = /** @type {const} */ ({ type: 'delete', target, conditions: [], returnPrevious: false });
+function remove(target: KeyRange) {
+  const operation = { type: 'delete', target, conditions: [], returnPrevious: false } as const;
   machine.apply(machine.appliedIndex + 1, 0, [request(operation)]);
 }
 
-/** @param {number} from @param {(i: number) => number} pick */
-function block(from, pick) {
+function block(from: number, pick: (i: number) => number) {
   const bytes = Buffer.alloc(WRITES_IN_BLOCK * (KEY_BYTES + VALUE_BYTES), from);
   return Array.from({ length: WRITES_IN_BLOCK }, (_, i) => {
     const at = i * (KEY_BYTES + VALUE_BYTES);
@@ -164,24 +148,21 @@ function block(from, pick) {
   });
 }
 
-/** @param {Operation} operation */
-function request(operation) {
+function request(operation: Operation) {
   return {
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    principal: /** @type {const} */ ('node'),
+    principal: 'node' as const,
     operation,
   };
 }
 
-/** @param {number} number */
-function textOf(number) {
+function textOf(number: number) {
   return String(number % keyCount).padStart(KEY_BYTES, '0');
 }
 
-/** @param {number} number */
-function keyOf(number) {
+function keyOf(number: number) {
   return new Uint8Array(Buffer.from(textOf(number), 'latin1'));
 }
 

@@ -1,62 +1,104 @@
 /**
  * The load generator, a separate process. Reads one order (JSON) from its argument and prints lines for
- * generator.mjs: `begin` and `end` around the measured window, `ack NUMBER BEGUN ANSWERED` for each put if
+ * generator.ts: `begin` and `end` around the measured window, `ack NUMBER BEGUN ANSWERED` for each put if
  * the order asks for it, and finally the result as JSON. Ends early when its standard input does.
  * drivers/etcd-load.go does the same in Go.
- * @typedef {object} Driver
- * @property {(key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>} put
- * @property {(key: string, options?: { timeoutMs: number }) => Promise<unknown>} [get] linearizable
- * @property {(key: string) => Promise<unknown>} [localGet] from one node's own state
- * @property {() => Promise<unknown>} [lock] waits for the one lock that all clients want, and releases it
- * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once
- *   it has begun
- * @property {() => Promise<unknown>} close
- *
- * @typedef {(targets: readonly string[], checkout?: string, tls?: string) => Promise<Driver>} OpenDriver
- *
- * @typedef {object} Order
- * @property {string} contender
- * @property {string | undefined} [checkout] of Quorate, whose SDK is used
- * @property {readonly string[]} targets
- * @property {string | undefined} [tls] the directory with the client's certificate
- * @property {'put' | 'get' | 'localGet' | 'lock'} operation
- * @property {number} putShare of the operations; the others are `operation`
- * @property {'sequential' | 'scattered' | 'uniform' | 'zipf'} keys
- * @property {number} firstKey
- * @property {number} [keySpace] the number of uniform keys. In Go, sequential keys wrap around there
- * @property {number} valueBytes
- * @property {number | undefined} [ttlMs] of the keys that are put; only for Quorate
- * @property {number} outstanding in a closed loop: so many requests at any time
- * @property {number} clients who share them, each with connections of its own
- * @property {number} perSecond above 0: an open loop, which begins so many whatever comes back
- * @property {number} timeoutMs later responses do not count
- * @property {number} [txnPuts] each request is a transaction that puts so many keys. Only in Go
- * @property {number} earlyMs responses within this time from the start of the load are counted as `early`
- * @property {number} warmupMs
- * @property {number} measureMs
- * @property {number} count above 0: end after so many requests
- * @property {boolean} tellAcks
- * @property {boolean} [recordsCalls] an open loop waits for its last calls, and lists all calls in the result
- * @property {number} watchers of all keys, in the same client
- * @property {boolean} [awaitsMore] after the result, further orders are read from standard input, one on each
- *   line. Not in Go
- *
- * @typedef {{ seconds: number, early: number, offered: number, done: number, failed: number, p50Ms: number,
- *   p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number, lastError: string,
- *   calls?: readonly Call[] }} Result `lastError` is empty if no request failed
- *
- * @typedef {object} Call
- * @property {number} endedAt in milliseconds of the epoch
- * @property {number} latencyMs since the call was due, so a stalled client cannot hide a delay
- * @property {boolean} isOk
  */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 
-import { percentile } from '../../test/support/trials/figures.mjs';
-import { open } from './drivers/quorate.mjs';
-import { keyChooser, keyOf } from './keys.mjs';
-import { stamped, WatchLoad } from './watch-load.mjs';
+import { percentile } from '../../test/support/trials/figures.ts';
+import { open } from './drivers/quorate.ts';
+import { keyChooser, keyOf } from './keys.ts';
+import { stamped, WatchLoad } from './watch-load.ts';
+
+export interface Driver {
+  put: (key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>;
+  /** Linearizable */
+  get?: (key: string, options?: { timeoutMs: number }) => Promise<unknown>;
+  /** From one node's own state */
+  localGet?: (key: string) => Promise<unknown>;
+  /** Waits for the one lock that all clients want, and releases it */
+  lock?: () => Promise<unknown>;
+  /**
+   * Resolves once
+   * it has begun
+   */
+  watch?: (prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>;
+  close: () => Promise<unknown>;
+}
+
+export type OpenDriver = (targets: readonly string[], checkout?: string, tls?: string) => Promise<Driver>;
+
+export interface Order {
+  contender: string;
+  /** Of Quorate, whose SDK is used */
+  checkout?: string | undefined;
+  targets: readonly string[];
+  /** The directory with the client's certificate */
+  tls?: string | undefined;
+  operation: 'put' | 'get' | 'localGet' | 'lock';
+  /** Of the operations; the others are `operation` */
+  putShare: number;
+  keys: 'sequential' | 'scattered' | 'uniform' | 'zipf';
+  firstKey: number;
+  /** The number of uniform keys. In Go, sequential keys wrap around there */
+  keySpace?: number;
+  valueBytes: number;
+  /** Of the keys that are put; only for Quorate */
+  ttlMs?: number | undefined;
+  /** In a closed loop: so many requests at any time */
+  outstanding: number;
+  /** Who share them, each with connections of its own */
+  clients: number;
+  /** Above 0: an open loop, which begins so many whatever comes back */
+  perSecond: number;
+  /** Later responses do not count */
+  timeoutMs: number;
+  /** Each request is a transaction that puts so many keys. Only in Go */
+  txnPuts?: number;
+  /** Responses within this time from the start of the load are counted as `early` */
+  earlyMs: number;
+  warmupMs: number;
+  measureMs: number;
+  /** Above 0: end after so many requests */
+  count: number;
+  tellAcks: boolean;
+  /** An open loop waits for its last calls, and lists all calls in the result */
+  recordsCalls?: boolean;
+  /** Of all keys, in the same client */
+  watchers: number;
+  /**
+   * After the result, further orders are read from standard input, one on each
+   * line. Not in Go
+   */
+  awaitsMore?: boolean;
+}
+
+/** `lastError` is empty if no request failed */
+export type Result = {
+  seconds: number;
+  early: number;
+  offered: number;
+  done: number;
+  failed: number;
+  p50Ms: number;
+  p99Ms: number;
+  maxMs: number;
+  events: number;
+  delayP50Ms: number;
+  delayP99Ms: number;
+  lastError: string;
+  calls?: readonly Call[];
+};
+
+export interface Call {
+  /** In milliseconds of the epoch */
+  endedAt: number;
+  /** Since the call was due, so a stalled client cannot hide a delay */
+  latencyMs: number;
+  isOk: boolean;
+}
 
 /** The requests of one order. */
 class Load {
@@ -67,16 +109,12 @@ class Load {
   #ended = false;
   #early = { until: 0, done: 0 };
   #tally = { measuring: false, begunAt: 0, endedAt: 0, begun: 0, settled: 0, offered: 0, done: 0, failed: 0 };
-  /** @type {number[]} */
-  #latenciesMs = [];
-  /** @type {Call[]} */
-  #calls = [];
-  /** @type {(Error & { code?: string }) | null} */
-  #lastError = null;
+  #latenciesMs: number[] = [];
+  #calls: Call[] = [];
+  #lastError: (Error & { code?: string }) | null = null;
   #watchLoad = new WatchLoad(() => this.#tally.measuring);
 
-  /** @param {Order} order @param {readonly Driver[]} drivers */
-  constructor(order, drivers) {
+  constructor(order: Order, drivers: readonly Driver[]) {
     this.#order = order;
     this.#drivers = drivers;
     this.#values = Array.from({ length: 64 }, () => new Uint8Array(randomBytes(order.valueBytes)));
@@ -108,8 +146,7 @@ class Load {
     process.stdout.write('end\n');
   }
 
-  /** @returns {Result} */
-  #result() {
+  #result(): Result {
     const { offered, done, failed, begunAt, endedAt } = this.#tally;
     return {
       seconds: (endedAt - begunAt) / 1_000,
@@ -140,15 +177,14 @@ class Load {
     );
   }
 
-  /** @param {number} number */
-  #driverFor(number) {
+  #driverFor(number: number) {
     const driver = this.#drivers[number % this.#drivers.length];
     if (driver === undefined) throw new Error('no driver is open');
     return driver;
   }
 
-  /** Sends the next request as soon as the last one is answered. @param {Driver} driver */
-  async #askAnew(driver) {
+  /** Sends the next request as soon as the last one is answered. */
+  async #askAnew(driver: Driver) {
     while (!this.#isOver()) {
       // After an immediate rejection, this lets the event loop read responses. Otherwise the loop would never
       // yield.
@@ -164,9 +200,8 @@ class Load {
   async #openLoop() {
     const startedAt = performance.now();
     const maxUnanswered = Math.max(1_000, (this.#order.perSecond * this.#order.timeoutMs) / 1_000);
-    const timeOf = (/** @type {number} */ call) => startedAt + (1_000 * call) / this.#order.perSecond;
-    /** @type {Promise<void>[]} */
-    const recordings = [];
+    const timeOf = (call: number) => startedAt + (1_000 * call) / this.#order.perSecond;
+    const recordings: Promise<void>[] = [];
     let due = 0;
     while (!this.#isOver()) {
       const dueByNow = ((performance.now() - startedAt) / 1_000) * this.#order.perSecond;
@@ -187,8 +222,8 @@ class Load {
     await Promise.all(recordings);
   }
 
-  /** @param {Promise<boolean> | false} outcome false if the call was not sent @param {number} dueAt */
-  async #record(outcome, dueAt) {
+  /** @param outcome false if the call was not sent */
+  async #record(outcome: Promise<boolean> | false, dueAt: number) {
     const isOk = await outcome;
     const now = performance.now();
     this.#calls.push({ endedAt: performance.timeOrigin + now, latencyMs: now - dueAt, isOk });
@@ -197,9 +232,8 @@ class Load {
   /**
    * Updates the counters. Resolves to false if the request failed. It is not an async function: in an
    * overload most requests are rejected, and the nodes need the processors.
-   * @param {Driver} driver @returns {Promise<boolean>}
    */
-  #request(driver) {
+  #request(driver: Driver): Promise<boolean> {
     const number = this.#tally.begun;
     this.#tally.begun += 1;
     if (this.#tally.measuring) this.#tally.offered += 1;
@@ -207,12 +241,11 @@ class Load {
     const begunAt = performance.now();
     return this.#operationFor(driver, number, key).then(
       () => this.#answered(key, begunAt),
-      (/** @type {Error} */ error) => this.#rejected(error),
+      (error: Error) => this.#rejected(error),
     );
   }
 
-  /** @param {number} key @param {number} begunAt */
-  #answered(key, begunAt) {
+  #answered(key: number, begunAt: number) {
     const now = performance.now();
     this.#tally.settled += 1;
     if (now <= this.#early.until) this.#early.done += 1;
@@ -224,16 +257,14 @@ class Load {
     return true;
   }
 
-  /** @param {Error} error */
-  #rejected(error) {
+  #rejected(error: Error) {
     this.#lastError = error;
     this.#tally.settled += 1;
     if (this.#tally.measuring) this.#tally.failed += 1;
     return false;
   }
 
-  /** @param {Driver} driver @param {number} number @param {number} key @returns {Promise<unknown>} */
-  #operationFor(driver, number, key) {
+  #operationFor(driver: Driver, number: number, key: number): Promise<unknown> {
     const name = keyOf(key);
     const value = this.#values[number % this.#values.length] ?? new Uint8Array();
     const { operation, putShare, recordsCalls, timeoutMs } = this.#order;
@@ -252,15 +283,13 @@ class Load {
   }
 }
 
-/** @type {Order} */
-const first = JSON.parse(process.argv[2] ?? '');
+const first: Order = JSON.parse(process.argv[2] ?? '');
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 await carryOut(first);
 if (first.awaitsMore === true) for await (const line of lines) await carryOut(JSON.parse(line));
 process.exit(0);
 
-/** @param {Order} order */
-async function carryOut(order) {
+async function carryOut(order: Order) {
   const drivers = await Promise.all(
     Array.from({ length: order.clients }, () => open(order.targets, order.checkout, order.tls)),
   );
@@ -271,7 +300,6 @@ async function carryOut(order) {
   await new Promise((resolve) => process.stdout.write(`${JSON.stringify(result)}\n`, resolve));
 }
 
-/** @param {number} now */
-function epoch(now) {
+function epoch(now: number) {
   return (performance.timeOrigin + now).toFixed(3);
 }

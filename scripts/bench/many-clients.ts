@@ -1,7 +1,7 @@
 /**
  * Measures what many clients and watches cost the leader: its memory, and the latency of puts. Also measures
  * how long writes fail after a leader was killed while the other nodes have as many clients.
- * `npm run build && node scripts/bench/many-clients.mjs` takes about two minutes, and needs Linux and 20,000
+ * `npm run build && node scripts/bench/many-clients.ts` takes about two minutes, and needs Linux and 20,000
  * open files (`ulimit -n`).
  */
 import { spawn } from 'node:child_process';
@@ -12,11 +12,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate-kv';
 
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { figure, percentile, spread, table } from '../../test/support/trials/figures.mjs';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { figure, percentile, spread, table } from '../../test/support/trials/figures.ts';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
-const CROWD = fileURLToPath(new URL('../../test/faults/audit/watcher-pool-process.mjs', import.meta.url));
+const CROWD = fileURLToPath(new URL('../../test/faults/audit/watcher-pool-process.ts', import.meta.url));
 /** A node accepts 10,000 connections, and this script uses one. */
 const CROWDS = [
   { connections: 1, watchesEach: 1 },
@@ -34,15 +34,14 @@ const rows = [
 ];
 for (const crowd of CROWDS) rows.push(await measure(crowd));
 process.stdout.write(`${table(rows)}\n`);
-/** @type {number[]} */
-const failoversMs = [];
+const failoversMs: number[] = [];
 for (let trial = 0; trial < FAILOVERS; trial += 1) failoversMs.push(await failover(9_900));
 process.stdout.write(
   `9,900 clients at each follower, leader killed: next put after ${spread(failoversMs)} ms\n`,
 );
 
-/** Each measurement has its own cluster. @param {{ connections: number, watchesEach: number }} crowd */
-async function measure({ connections, watchesEach }) {
+/** Each measurement has its own cluster. */
+async function measure({ connections, watchesEach }: { connections: number; watchesEach: number }) {
   const cluster = await Cluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
   try {
     const leader = await cluster.leader();
@@ -65,13 +64,8 @@ async function measure({ connections, watchesEach }) {
   }
 }
 
-/**
- * Starts the connections in another process, and resolves when all are open.
- * @param {string} address
- * @param {number}
- * connections @param {number} watchesEach
- */
-async function gather(address, connections, watchesEach) {
+/** Starts the connections in another process, and resolves when all are open. */
+async function gather(address: string, connections: number, watchesEach: number) {
   const program = spawn(process.execPath, [CROWD, address, `${connections}`, `${watchesEach}`, '2'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
@@ -81,8 +75,8 @@ async function gather(address, connections, watchesEach) {
   return program;
 }
 
-/** Returns the milliseconds from the kill to the next acknowledged put. @param {number} connections */
-async function failover(connections) {
+/** Returns the milliseconds from the kill to the next acknowledged put. */
+async function failover(connections: number) {
   const cluster = await Cluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
   try {
     const leader = await cluster.leader();
@@ -103,10 +97,9 @@ async function failover(connections) {
   }
 }
 
-/** Sequential puts to a key without watches. @param {Awaited<ReturnType<typeof connect>>} db */
-async function puts(db) {
-  /** @type {number[]} */
-  const latenciesMs = [];
+/** Sequential puts to a key without watches. */
+async function puts(db: Awaited<ReturnType<typeof connect>>) {
+  const latenciesMs: number[] = [];
   for (const until = performance.now() + PUTS_MS; performance.now() < until; ) {
     const begunAt = performance.now();
     await db.put('unwatched key', 'x'.repeat(256));
@@ -115,7 +108,6 @@ async function puts(db) {
   return latenciesMs;
 }
 
-/** @param {number} pid */
-function residentMib(pid) {
+function residentMib(pid: number) {
   return Number(/VmRSS:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1_024;
 }

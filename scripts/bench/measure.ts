@@ -1,15 +1,19 @@
 /** Runs workloads on a fresh cluster of one contender. */
-import { Cluster } from './cluster.mjs';
-import { inPhaseOrder, isSupported } from './workloads.mjs';
+
+import type { Entrant } from './cluster.ts';
+import { Cluster } from './cluster.ts';
+import type { Sample } from './run.ts';
+import type { Workload } from './workloads.ts';
+import { inPhaseOrder, isSupported } from './workloads.ts';
 
 /**
  * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so
  * it does not discard the other figures.
- * @param {import('./cluster.mjs').Entrant & { repeat: number }} entrant
- * @param {readonly import('./workloads.mjs').Workload[]} workloads
- * @returns {AsyncGenerator<import('./run.mjs').Sample>}
  */
-export async function* measure({ repeat, ...entrant }, workloads) {
+export async function* measure(
+  { repeat, ...entrant }: Entrant & { repeat: number },
+  workloads: readonly Workload[],
+): AsyncGenerator<Sample> {
   const cluster = new Cluster(entrant);
   for (const workload of inPhaseOrder(workloads).filter((each) => isSupported(each, entrant.contender))) {
     const about = { contender: entrant.name, workload: workload.name, repeat };

@@ -3,12 +3,16 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 
-/**
- * @typedef {{ servers: readonly number[], client: number, busy: number, all: number }} CpuReading
- *   milliseconds since the start of each
- * @typedef {{ serverMs: readonly number[], serversMs: number, clientMs: number, othersPercent: number }}
- *   CpuShare others: of all processor time there was
- */
+/** Milliseconds since the start of each */
+export type CpuReading = { servers: readonly number[]; client: number; busy: number; all: number };
+
+/** Others: of all processor time there was */
+export type CpuShare = {
+  serverMs: readonly number[];
+  serversMs: number;
+  clientMs: number;
+  othersPercent: number;
+};
 
 /** The unit of processor time in /proc. */
 const TICK_MS = 10;
@@ -16,13 +20,8 @@ const MIB = 1_048_576;
 const GIB = 2 ** 30;
 const DAY_MS = 86_400_000;
 
-/**
- * Synchronous, so that all values are of the same moment.
- * @param {readonly number[]} serverPids
- * @param {number}
- * clientPid @returns {CpuReading}
- */
-export function readCpu(serverPids, clientPid) {
+/** Synchronous, so that all values are of the same moment. */
+export function readCpu(serverPids: readonly number[], clientPid: number): CpuReading {
   const line = readFileSync('/proc/stat', 'utf8').split('\n')[0] ?? '';
   const ticks = line.trim().split(/\s+/u).slice(1, 9).map(Number);
   const all = ticks.reduce((sum, each) => sum + each, 0);
@@ -35,8 +34,7 @@ export function readCpu(serverPids, clientPid) {
   };
 }
 
-/** @param {CpuReading} before @param {CpuReading} after @returns {CpuShare} */
-export function cpuBetween(before, after) {
+export function cpuBetween(before: CpuReading, after: CpuReading): CpuShare {
   const serverMs = after.servers.map((ms, index) => ms - (before.servers[index] ?? ms));
   const serversMs = serverMs.reduce((sum, each) => sum + each, 0);
   const clientMs = after.client - before.client;
@@ -49,17 +47,16 @@ export function cpuBetween(before, after) {
 
 /**
  * Returns a function. It returns the share of the process's processor time since now that its first thread
- * used: in Node, the event loop. @param {number} pid
+ * used: in Node, the event loop.
  */
-export function watchLoopShare(pid) {
+export function watchLoopShare(pid: number) {
   const loopMs = () => processMs(pid, `task/${pid}/stat`);
   const loopBefore = loopMs();
   const allBefore = processMs(pid);
   return () => (loopMs() - loopBefore) / (processMs(pid) - allBefore);
 }
 
-/** @param {number} pid */
-function processMs(pid, file = 'stat') {
+function processMs(pid: number, file = 'stat') {
   const text = readFileSync(`/proc/${pid}/${file}`, 'utf8');
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
@@ -68,28 +65,24 @@ function processMs(pid, file = 'stat') {
 /**
  * The processor time of the living threads of these processes. It is exact, where ticks are too coarse for an
  * idle one.
- * @param {readonly number[]} pids
  */
-export function exactCpuMs(pids) {
+export function exactCpuMs(pids: readonly number[]) {
   const files = pids.flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
   );
   return files.reduce((sum, file) => sum + Number(readFileSync(file, 'utf8').split(' ')[0]) / 1e6, 0);
 }
 
-/** The bytes that these processes have sent to the disk, in whole pages. @param {readonly number[]} pids */
-function writtenBytes(pids) {
+/** The bytes that these processes have sent to the disk, in whole pages. */
+function writtenBytes(pids: readonly number[]) {
   const each = pids.map((pid) =>
     Number(/^write_bytes: (\d+)/mu.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]),
   );
   return each.reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/**
- * Returns a function. It returns the mean rate at which each process has written since now.
- * @param {readonly number[]} pids
- */
-export function watchGibPerDay(pids) {
+/** Returns a function. It returns the mean rate at which each process has written since now. */
+export function watchGibPerDay(pids: readonly number[]) {
   const before = writtenBytes(pids);
   const begunAt = performance.now();
   return () => {
@@ -98,21 +91,21 @@ export function watchGibPerDay(pids) {
   };
 }
 
-/** The peak memory of each process. @param {readonly number[]} pids */
-export function peakRssMib(pids) {
+/** The peak memory of each process. */
+export function peakRssMib(pids: readonly number[]) {
   return pids.map((pid) => {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return Number(/VmHWM:\s+(\d+)/u.exec(status)?.[1]) / 1_024;
   });
 }
 
-/** Returns the resident memory of a process, excluding mapped files. @param {number} pid */
-export function anonymousRssMib(pid) {
+/** Returns the resident memory of a process, excluding mapped files. */
+export function anonymousRssMib(pid: number) {
   return Number(/RssAnon:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1_024;
 }
 
-/** The size of a directory on the disk. @param {string} dir */
-export async function diskMib(dir) {
+/** The size of a directory on the disk. */
+export async function diskMib(dir: string) {
   const names = await readdir(dir, { recursive: true });
   const blocks = await Promise.all(
     names.map(async (name) => (await stat(path.join(dir, name)).catch(() => null))?.blocks ?? 0),
@@ -120,7 +113,7 @@ export async function diskMib(dir) {
   return (blocks.reduce((sum, each) => sum + each, 0) * 512) / MIB;
 }
 
-/** Resets the peak. @param {readonly number[]} pids */
-export function resetPeakRss(pids) {
+/** Resets the peak. */
+export function resetPeakRss(pids: readonly number[]) {
   for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }

@@ -1,35 +1,27 @@
-/**
- * The time that functions used themselves, without the functions that they called.
- * @typedef {import('./inspector.mjs').Profile} Profile
- * @typedef {import('./inspector.mjs').CallFrame} CallFrame
- * @typedef {{ name: string, share: number }} Share of the time that was not idle
- */
+/** The time that functions used themselves, without the functions that they called. */
+import type { CallFrame, Profile } from './inspector.ts';
+
+/** Of the time that was not idle */
+export type Share = { name: string; share: number };
 
 const IDLE = '(idle)';
 
-/** Sums by directory of src, package, Node itself, and garbage collector. @param {Profile} profile */
-export function byStage(profile) {
+/** Sums by directory of src, package, Node itself, and garbage collector. */
+export function byStage(profile: Profile) {
   return shares(profile, stageOf);
 }
 
-/** @param {Profile} profile */
-export function byFunction(profile) {
+export function byFunction(profile: Profile) {
   return shares(profile, ({ functionName, url, lineNumber }) => {
     if (url === '') return functionName;
     return `${functionName || '(anonymous)'} ${shortened(url)}:${lineNumber + 1}`;
   });
 }
 
-/**
- * The largest is first.
- * @param {Profile} profile
- * @param {(frame: CallFrame) => string} nameOf
- * @returns {Share[]}
- */
-function shares({ nodes, samples, timeDeltas }, nameOf) {
+/** The largest is first. */
+function shares({ nodes, samples, timeDeltas }: Profile, nameOf: (frame: CallFrame) => string): Share[] {
   const names = new Map(nodes.map((node) => [node.id, nameOf(node.callFrame)]));
-  /** @type {Map<string, number>} */
-  const selfUs = new Map();
+  const selfUs: Map<string, number> = new Map();
   samples.forEach((id, index) => {
     const name = names.get(id) ?? '(unknown)';
     // A sample lasts until the next one.
@@ -42,15 +34,13 @@ function shares({ nodes, samples, timeDeltas }, nameOf) {
     .toSorted((a, b) => b.share - a.share);
 }
 
-/** @param {CallFrame} frame */
-function stageOf({ functionName, url }) {
+function stageOf({ functionName, url }: CallFrame) {
   if (url === '') return functionName.startsWith('(') ? functionName : 'native functions';
   if (url.startsWith('node:')) return 'Node';
   const found = /\/node_modules\/((?:@[^/]+\/)?[^/]+)|\/dist\/([^/]+)\/|\/(scripts)\//u.exec(url);
   return found?.[1] ?? found?.[2] ?? found?.[3] ?? url;
 }
 
-/** @param {string} url */
-function shortened(url) {
+function shortened(url: string) {
   return url.replace(/^.*\/(?=node_modules\/|dist\/|scripts\/)/u, '');
 }

@@ -2,7 +2,7 @@
  * Shows how the processor time of an operation is divided. Profiles the leader, a follower and the client
  * under one workload, and prints the time by stage and by function.
  *
- *   npm run --silent build && node scripts/bench/profile.mjs W3 --seconds 5 --out /tmp/profiles
+ *   npm run --silent build && node scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
  *
  * `--out` keeps the profiles. Chrome's developer tools and speedscope show them as flame graphs.
  */
@@ -12,22 +12,25 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { figure, table } from '../../test/support/trials/figures.mjs';
-import { THIS_CHECKOUT } from './checkout.mjs';
-import { quorateIn } from './contenders/list.mjs';
-import { startQuorate } from './contenders/quorate.mjs';
-import { generate, LOAD } from './generator.mjs';
-import { Inspector } from './inspector.mjs';
-import { KEY_COUNT } from './keys.mjs';
-import { watchLoopShare } from './processes.mjs';
-import { byFunction, byStage } from './profile-summary.mjs';
-import { WORKLOADS } from './workloads.mjs';
+import { figure, table } from '../../test/support/trials/figures.ts';
+import { THIS_CHECKOUT } from './checkout.ts';
+import { quorateIn } from './contenders/list.ts';
+import { startQuorate } from './contenders/quorate.ts';
+import { generate, LOAD } from './generator.ts';
+import type { Profile } from './inspector.ts';
+import { Inspector } from './inspector.ts';
+import { KEY_COUNT } from './keys.ts';
+import type { Order } from './load.ts';
+import { watchLoopShare } from './processes.ts';
+import type { Share } from './profile-summary.ts';
+import { byFunction, byStage } from './profile-summary.ts';
+import { WORKLOADS } from './workloads.ts';
 
 /**
- * @typedef {import('./inspector.mjs').Profile} Profile
- * @typedef {{ who: string, profile: Profile, loopUs: number, otherThreadsUs: number }} Profiled processor
- *   time of an operation
+ * Processor
+ *  time of an operation
  */
+export type Profiled = { who: string; profile: Profile; loopUs: number; otherThreadsUs: number };
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -57,8 +60,7 @@ try {
   await rm(clientDirectory, { recursive: true, force: true });
 }
 
-/** @param {Partial<import('./load.mjs').Order>} order @returns {Promise<Profiled[]>} */
-async function measure(order) {
+async function measure(order: Partial<Order>): Promise<Profiled[]> {
   const leader = await cluster.leader();
   const follower = cluster.servers.find((server) => server.id !== leader.id) ?? leader;
   const { tls } = cluster;
@@ -97,8 +99,7 @@ async function measure(order) {
   return [...ofNodes, { who: 'client', profile: await clientProfile(), loopUs, otherThreadsUs: 0 }];
 }
 
-/** @returns {Promise<Profile>} */
-async function clientProfile() {
+async function clientProfile(): Promise<Profile> {
   const [name = ''] = await readdir(clientDirectory);
   return JSON.parse(await readFile(path.join(clientDirectory, name), 'utf8'));
 }
@@ -106,14 +107,9 @@ async function clientProfile() {
 /**
  * The samples show how the event loop's time is divided, and /proc shows the amount. On a busy machine
  * samples alone would include time in which other processes ran.
- * @param {Profiled} profiled
  */
-async function print({ who, profile, loopUs, otherThreadsUs }) {
-  const row = (/** @type {import('./profile-summary.mjs').Share} */ { name, share }) => [
-    name,
-    `${figure(100 * share)} %`,
-    figure(share * loopUs),
-  ];
+async function print({ who, profile, loopUs, otherThreadsUs }: Profiled) {
+  const row = ({ name, share }: Share) => [name, `${figure(100 * share)} %`, figure(share * loopUs)];
   const stages = byStage(profile).map(row);
   const functions = byFunction(profile).slice(0, Number(flags.top)).map(row);
   const head = ['of its loop', 'µs an operation'];

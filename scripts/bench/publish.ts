@@ -4,22 +4,20 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
-import { chart } from './chart.mjs';
-import { COSTS, FIGURES } from './figure-names.mjs';
-import { measuredWorkloads, ratiosOf, report, summary } from './report.mjs';
-
-/**
- * @typedef {import('./run.mjs').Run} Run
- * @typedef {import('./workloads.mjs').Workload} Workload
- */
+import type { Bar } from './chart.ts';
+import { chart } from './chart.ts';
+import type { FigureName } from './figure-names.ts';
+import { COSTS, FIGURES } from './figure-names.ts';
+import { measuredWorkloads, ratiosOf, report, summary } from './report.ts';
+import type { Run } from './run.ts';
+import type { Workload } from './workloads.ts';
 
 const DOCS = new URL('../../docs/reference/', import.meta.url);
 export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));
 
 const CHART_TITLE = 'Quorate relative to etcd';
 
-/** @param {Run} run */
-export async function publish(run) {
+export async function publish(run: Run) {
   const bars = measuredWorkloads(run)
     .flatMap((workload) => workload.compared.map((name) => barOf(run, workload, name)))
     .filter(({ ratios }) => ratios.length > 0);
@@ -32,11 +30,7 @@ export async function publish(run) {
   process.stderr.write(`written: ${fileURLToPath(new URL('benchmarks.md', DOCS))}\n`);
 }
 
-/**
- * @param {Run} run @param {Workload} workload @param {import('./figure-names.mjs').FigureName} name
- * @returns {import('./chart.mjs').Bar}
- */
-function barOf(run, workload, name) {
+function barOf(run: Run, workload: Workload, name: FigureName): Bar {
   const quantity = COSTS[name] ?? 'rate';
   const part = quantity === 'time' ? FIGURES[name].replaceAll(/^write downtime |, m?s$/gu, '') : quantity;
   return {
@@ -48,8 +42,7 @@ function barOf(run, workload, name) {
   };
 }
 
-/** @param {Run} run */
-function page(run) {
+function page(run: Run) {
   return `# Benchmarks
 
 This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine.

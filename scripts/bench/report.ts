@@ -1,22 +1,18 @@
 /** Formats a run as Markdown: first the comparison, then all figures. */
-import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
-import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.mjs';
-import { EARLY_MS } from './generator.mjs';
-import { MAINTENANCE, WORKLOADS } from './workloads.mjs';
-
-/**
- * @typedef {import('./run.mjs').Run} Run
- * @typedef {import('./workloads.mjs').Workload} Workload
- * @typedef {import('./figure-names.mjs').FigureName} FigureName
- */
+import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.ts';
+import type { FigureName } from './figure-names.ts';
+import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.ts';
+import { EARLY_MS } from './generator.ts';
+import type { Run } from './run.ts';
+import type { Workload } from './workloads.ts';
+import { MAINTENANCE, WORKLOADS } from './workloads.ts';
 
 /** Ratios are relative to this contender. */
 const PEER = 'etcd';
 /** Above this share of the processors for other processes, figures are unreliable. */
 const MAX_OTHERS_PERCENT = 10;
 
-/** @param {Run} run */
-export function report(run) {
+export function report(run: Run) {
   return [
     aboutRun(run),
     ...ofEarlierRuns(run),
@@ -30,8 +26,8 @@ export function report(run) {
   ].join('\n\n');
 }
 
-/** The label, workload, figure and unit of each row. @type {readonly [string, string, FigureName, string][]} */
-const SUMMARY_ROWS = [
+/** The label, workload, figure and unit of each row. */
+const SUMMARY_ROWS: readonly [string, string, FigureName, string][] = [
   ['Failover after the leader is killed', 'F1', 'killMs', ' ms'],
   ["The same, etcd with Quorate's timeouts", 'F1t', 'killMs', ' ms'],
   ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
@@ -49,8 +45,8 @@ const SUMMARY_ROWS = [
   ['The longest call during that replacement', 'U1', 'replacementMaxMs', ' ms'],
 ];
 
-/** Formats the medians of the main workloads as a table. @param {Run} run */
-export function summary(run) {
+/** Formats the medians of the main workloads as a table. */
+export function summary(run: Run) {
   const rows = SUMMARY_ROWS.flatMap(([label, workloadName, name, unit]) => {
     const workload = measuredWorkloads(run).find((each) => each.name === workloadName);
     if (workload === undefined) return [];
@@ -60,51 +56,44 @@ export function summary(run) {
   return table([['Three nodes on one machine', 'Quorate', 'etcd'], ...rows]);
 }
 
-/** @param {Run} run */
-export function measuredWorkloads(run) {
+export function measuredWorkloads(run: Run) {
   return WORKLOADS.filter(({ name }) => run.samples.some((sample) => sample.workload === name));
 }
 
-/** In the order of the run. @param {Run} run */
-function contendersOf(run) {
+/** In the order of the run. */
+function contendersOf(run: Run) {
   return Object.keys(run.contenders);
 }
 
-/**
- * One value for each repeat that has one.
- * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
- */
-function valuesOf(run, workload, contender, name) {
+/** One value for each repeat that has one. */
+function valuesOf(run: Run, workload: Workload, contender: string, name: FigureName) {
   return samplesOf(run, workload, contender).flatMap(({ value }) => value[name] ?? []);
 }
 
-/**
- * Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero.
- * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
- */
-export function ratiosOf(run, workload, contender, name) {
+/** Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero. */
+export function ratiosOf(run: Run, workload: Workload, contender: string, name: FigureName) {
   return divide(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
 }
 
-/**
- * @param {ReturnType<typeof samplesOf>} samples @param {ReturnType<typeof samplesOf>} divisors
- * @param {FigureName} name
- */
-function divide(samples, divisors, name) {
+function divide(
+  samples: ReturnType<typeof samplesOf>,
+  divisors: ReturnType<typeof samplesOf>,
+  name: FigureName,
+) {
   const byRepeat = new Map(divisors.map(({ repeat, value }) => [repeat, value[name]]));
   return samples
     .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (byRepeat.get(repeat) ?? Number.NaN))
     .filter((ratio) => Number.isFinite(ratio));
 }
 
-/** Compares each secured workload with the plain one of the same round. @param {Run} run */
-function securityCost(run) {
+/** Compares each secured workload with the plain one of the same round. */
+function securityCost(run: Run) {
   const measured = measuredWorkloads(run);
   const rows = measured.flatMap((secured) => {
     const { plain } = secured;
     if (plain === undefined || !measured.includes(plain)) return [];
     return contendersOf(run).map((contender) => {
-      const ratios = (/** @type {FigureName} */ name) =>
+      const ratios = (name: FigureName) =>
         spread(divide(samplesOf(run, secured, contender), samplesOf(run, plain, contender), name));
       return [plain.about, contender, ratios('opsPerSecond'), ratios('serverCpuUs')];
     });
@@ -113,8 +102,7 @@ function securityCost(run) {
   return rows.length === 0 ? [] : [`### The cost of mTLS and RBAC\n\n${table([head, ...rows])}`];
 }
 
-/** @param {Run} run @param {Workload} workload @param {string} contender */
-function samplesOf({ samples }, { name, forEtcd = name }, contender) {
+function samplesOf({ samples }: Run, { name, forEtcd = name }: Workload, contender: string) {
   const workload = contender === PEER ? forEtcd : name;
   return samples.flatMap((sample) =>
     'figures' in sample && sample.workload === workload && sample.contender === contender
@@ -123,13 +111,11 @@ function samplesOf({ samples }, { name, forEtcd = name }, contender) {
   );
 }
 
-/** @param {readonly number[]} values */
-function spread(values) {
+function spread(values: readonly number[]) {
   return values.length === 1 ? figure(median(values)) : spreadOf(values);
 }
 
-/** @param {Run} run */
-function aboutRun({ date, machine, node, commit, contenders, repeats, rounds, warmUpSeconds, scale }) {
+function aboutRun({ date, machine, node, commit, contenders, repeats, rounds, warmUpSeconds, scale }: Run) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
@@ -137,8 +123,7 @@ function aboutRun({ date, machine, node, commit, contenders, repeats, rounds, wa
 ${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
 }
 
-/** @param {Run} run @returns {string[]} */
-function ofEarlierRuns({ samples }) {
+function ofEarlierRuns({ samples }: Run): string[] {
   const dates = [...new Set(samples.flatMap(({ earlier }) => earlier ?? []))];
   return dates.map((date) => {
     const workloads = samples.flatMap(({ earlier, workload }) => (earlier === date ? [workload] : []));
@@ -146,24 +131,22 @@ function ofEarlierRuns({ samples }) {
   });
 }
 
-/** The share that other processes used, for each window that reports it. @param {Run} run */
-function othersIn(run) {
+/** The share that other processes used, for each window that reports it. */
+function othersIn(run: Run) {
   return run.samples.flatMap((sample) => ('figures' in sample ? (sample.figures.othersPercent ?? []) : []));
 }
 
-/** @param {readonly number[]} others */
-function countBusy(others) {
+function countBusy(others: readonly number[]) {
   return others.filter((each) => each > MAX_OTHERS_PERCENT).length;
 }
 
-/** The share of windows with unreliable figures. @param {Run} run */
-export function utilization(run) {
+/** The share of windows with unreliable figures. */
+export function utilization(run: Run) {
   const others = othersIn(run);
   return countBusy(others) / Math.max(1, others.length);
 }
 
-/** @param {Run} run @returns {string[]} */
-function warnings(run) {
+function warnings(run: Run): string[] {
   const others = othersIn(run);
   const busy = countBusy(others);
   const failures = run.samples.flatMap((sample) =>
@@ -181,8 +164,7 @@ function warnings(run) {
   ];
 }
 
-/** @param {Run} run */
-function overview(run) {
+function overview(run: Run) {
   const contenders = contendersOf(run);
   const rows = measuredWorkloads(run).flatMap((workload) =>
     workload.compared.map((name) => [
@@ -201,8 +183,7 @@ function overview(run) {
   ]);
 }
 
-/** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */
-function cell(run, workload, contender, name) {
+function cell(run: Run, workload: Workload, contender: string, name: FigureName) {
   const values = valuesOf(run, workload, contender, name);
   if (values.length === 0) return '-';
   const ratios = ratiosOf(run, workload, contender, name);
@@ -210,8 +191,7 @@ function cell(run, workload, contender, name) {
   return `${figure(median(values))}${ratio}`;
 }
 
-/** @param {Run} run @param {Workload} workload */
-function details(run, workload) {
+function details(run: Run, workload: Workload) {
   const names = FIGURE_NAMES.filter((name) =>
     contendersOf(run).some((contender) => valuesOf(run, workload, contender, name).length > 0),
   );
@@ -226,12 +206,11 @@ function details(run, workload) {
   return table([head, ...rows]);
 }
 
-/** @param {Run} run */
-function maintenanceDetails(run) {
+function maintenanceDetails(run: Run) {
   const contenders = contendersOf(run).filter((each) => samplesOf(run, MAINTENANCE, each).length > 0);
   const rows = MAINTENANCE_PHASES.flatMap(({ phase, about }) =>
     contenders.map((contender) => {
-      const values = (/** @type {FigureName} */ name) => valuesOf(run, MAINTENANCE, contender, name);
+      const values = (name: FigureName) => valuesOf(run, MAINTENANCE, contender, name);
       return [
         about,
         contender,

@@ -5,36 +5,47 @@ import { cpus, release, totalmem } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { howToInstall, provide } from '../../test/support/engine/system-packages.mjs';
-import { GO } from '../../test/support/programs/go-programs.mjs';
-import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.mjs';
-import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.mjs';
-import { etcdGenerator } from './contenders/etcd.mjs';
-import { etcdContender, quorateIn } from './contenders/list.mjs';
-import { measure } from './measure.mjs';
-import { publish, RESULTS_FILE } from './publish.mjs';
-import { report, utilization } from './report.mjs';
-import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.mjs';
-import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
+import { howToInstall, provide } from '../../test/support/engine/system-packages.ts';
+import { GO } from '../../test/support/programs/go-programs.ts';
+import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.ts';
+import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.ts';
+import { etcdGenerator } from './contenders/etcd.ts';
+import { etcdContender, quorateIn } from './contenders/list.ts';
+import type { Figures } from './figure-names.ts';
+import { measure } from './measure.ts';
+import { publish, RESULTS_FILE } from './publish.ts';
+import { report, utilization } from './report.ts';
+import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.ts';
+import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.ts';
 
 /**
- * @typedef {{ contender: string, workload: string, repeat: number, earlier?: string }} About `earlier`: of a
+ * `earlier`: of a
  *   run of that date
- * @typedef {About & ({ figures: import('./figure-names.mjs').Figures } | { error: string })} Sample
- *
- * @typedef {object} Run
- * @property {string} date
- * @property {string} machine
- * @property {string} node its version
- * @property {string} commit of this tree
- * @property {Readonly<Record<string, string>>} contenders what each name stands for, with its version
- * @property {number} seconds of each window
- * @property {number} warmUpSeconds before each window
- * @property {number} repeats that are complete
- * @property {number} rounds of each throughput workload
- * @property {number} scale
- * @property {Sample[]} samples
  */
+export type About = { contender: string; workload: string; repeat: number; earlier?: string };
+
+export type Sample = About & ({ figures: Figures } | { error: string });
+
+export interface Run {
+  date: string;
+  machine: string;
+  /** Its version */
+  node: string;
+  /** Of this tree */
+  commit: string;
+  /** What each name stands for, with its version */
+  contenders: Readonly<Record<string, string>>;
+  /** Of each window */
+  seconds: number;
+  /** Before each window */
+  warmUpSeconds: number;
+  /** That are complete */
+  repeats: number;
+  /** Of each throughput workload */
+  rounds: number;
+  scale: number;
+  samples: Sample[];
+}
 
 /** The largest share of busy windows. A single busy window does not change a median. */
 const MAX_BUSY_SHARE = 0.1;
@@ -94,8 +105,7 @@ if (flags.publish && flags.baseline !== undefined) {
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
 const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
-/** @type {Run} */
-const run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
+const run: Run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
 if (kept !== undefined) addRest(run, kept);
 keep(run);
 process.stdout.write(`${report(run)}\n`);
@@ -116,38 +126,24 @@ if (flags.publish) {
 }
 if (run.samples.some((sample) => 'error' in sample)) process.exitCode = 1;
 
-/** @param {string} file @returns {Promise<Run>} */
-async function readRun(file) {
-  /** @type {Run} */
-  const saved = JSON.parse(await readFile(file, 'utf8'));
+async function readRun(file: string): Promise<Run> {
+  const saved: Run = JSON.parse(await readFile(file, 'utf8'));
   if (!Number.isInteger(saved.rounds)) {
     throw new Error(`${file} was measured with an earlier method; measure again`);
   }
   return saved;
 }
 
-/**
- * All figures of a table must be of one machine, with the same settings.
- * @param {Run} to
- * @param {Run} rest
- */
-function assertSameSettings(to, rest) {
-  for (const key of /** @type {const} */ ([
-    'machine',
-    'node',
-    'seconds',
-    'warmUpSeconds',
-    'repeats',
-    'scale',
-  ])) {
+/** All figures of a table must be of one machine, with the same settings. */
+function assertSameSettings(to: Run, rest: Run) {
+  for (const key of ['machine', 'node', 'seconds', 'warmUpSeconds', 'repeats', 'scale'] as const) {
     if (to[key] !== rest[key]) {
       throw new Error(`${flags.rest}: ${key} is ${rest[key]} there, ${to[key]} here`);
     }
   }
 }
 
-/** @param {Run} to @param {Run} rest */
-function addRest(to, rest) {
+function addRest(to: Run, rest: Run) {
   assertSameSettings(to, rest);
   to.contenders = { ...rest.contenders, ...to.contenders };
   const measured = new Set(to.samples.map(({ workload }) => workload));
@@ -155,8 +151,8 @@ function addRest(to, rest) {
   to.samples.push(...others.map((sample) => ({ earlier: rest.date, ...sample })));
 }
 
-/** Synchronous, so that the writes of contenders that run together do not overlap. @param {Run} result */
-function keep(result) {
+/** Synchronous, so that the writes of contenders that run together do not overlap. */
+function keep(result: Run) {
   if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(result, null, 1)}\n`);
 }
 
@@ -168,8 +164,7 @@ async function measureAll() {
   if (missing.length > 0) throw new Error(howToInstall(missing));
   // Compiled now, so that no cluster waits for it.
   await etcdGenerator();
-  /** @type {Run} */
-  const result = {
+  const result: Run = {
     date: new Date().toISOString().slice(0, 10),
     machine: `${cpus().length} cores (${cpus()[0]?.model ?? 'unknown'}), ${Math.round(totalmem() / 2 ** 30)} GiB, Linux ${release()}`,
     node: process.version,
@@ -191,22 +186,18 @@ async function measureAll() {
 /**
  * Measures throughput on warm clusters that take turns. The other workloads get fresh clusters in each repeat,
  * with the contenders in alternating order.
- * @param {Run} result
- * @param {Awaited<ReturnType<typeof chooseContenders>>} contenders
- * @param {typeof WORKLOADS} workloads
  */
-async function addSamples(result, contenders, workloads) {
+async function addSamples(
+  result: Run,
+  contenders: Awaited<ReturnType<typeof chooseContenders>>,
+  workloads: typeof WORKLOADS,
+) {
   const settings = {
     warmupMs: result.warmUpSeconds * 1_000,
     measureMs: result.seconds * 1_000,
     scale: result.scale,
   };
-  /**
-   * @param {(typeof contenders)[number]} contender
-   * @param {number} repeat
-   * @param {typeof WORKLOADS} chosen
-   */
-  const add = async (contender, repeat, chosen) => {
+  const add = async (contender: (typeof contenders)[number], repeat: number, chosen: typeof WORKLOADS) => {
     for await (const sample of measure({ ...contender, ...settings, repeat }, chosen)) {
       result.samples.push(sample);
       keep(result);
@@ -255,8 +246,7 @@ async function chooseContenders() {
   return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about) });
 }
 
-/** @param {string} name */
-async function contenderNamed(name) {
+async function contenderNamed(name: string) {
   if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'this tree, with its SDK');
   if (name === 'etcd') return etcdContender(await chooseEtcd());
   throw new Error(`no contender ${name}; there are quorate and etcd`);

@@ -3,9 +3,9 @@
  * catches up. Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the
  * results.
  *
- *   node scripts/bench/store-size.mjs --keys 5000000                                   # 9 GiB of memory, 12 of disk
- *   node scripts/bench/store-size.mjs --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk
- *   node scripts/bench/store-size.mjs --keys 131072 --value-bytes 16384 --nodes 1 --limit 1024 --steps gets,scan,restart
+ *   node scripts/bench/store-size.ts --keys 5000000                                   # 9 GiB of memory, 12 of disk
+ *   node scripts/bench/store-size.ts --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk
+ *   node scripts/bench/store-size.ts --keys 131072 --value-bytes 16384 --nodes 1 --limit 1024 --steps gets,scan,restart
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -15,15 +15,14 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { MAIN } from '../../test/support/harness/local-node.mjs';
-import { MemoryLimit } from '../../test/support/harness/memory-limit.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
-import { figure, percentile } from '../../test/support/trials/figures.mjs';
-import { keyOf, putsPerTxn } from './keys.mjs';
-import { cpuBetween, diskMib, peakRssMib, readCpu, resetPeakRss } from './processes.mjs';
-
-/** @typedef {import('../../test/support/harness/local-node.mjs').LocalNode} LocalNode */
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import type { LocalNode } from '../../test/support/harness/local-node.ts';
+import { MAIN } from '../../test/support/harness/local-node.ts';
+import { MemoryLimit } from '../../test/support/harness/memory-limit.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
+import { figure, percentile } from '../../test/support/trials/figures.ts';
+import { keyOf, putsPerTxn } from './keys.ts';
+import { cpuBetween, diskMib, peakRssMib, readCpu, resetPeakRss } from './processes.ts';
 
 const MIB = 1_024 * 1_024;
 const LOADERS = 8;
@@ -72,11 +71,8 @@ const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
 const env = { NODE_OPTIONS: `--import ${LOOP_PROBE}`, QUORATE_LOOP_PROBE: turns };
 const cluster = await Cluster.start({ name: 'size', nodes: nodeCount, env, cgroup: limit?.dir });
 const db = await cluster.connect({ timeoutMs: 60_000 });
-/**
- * The command of this step while it runs, so that it is measured with the nodes.
- * @type {number | undefined}
- */
-let commandPid;
+/** The command of this step while it runs, so that it is measured with the nodes. */
+let commandPid: number | undefined;
 try {
   print(COLUMNS);
   print(COLUMNS.map(() => '---'));
@@ -100,7 +96,7 @@ async function load() {
       const count = Math.min(putsInTxn, keyCount - next);
       next += count;
       const values = randomBytes(count * valueBytes);
-      const valueAt = (/** @type {number} */ i) => values.subarray(i * valueBytes, (i + 1) * valueBytes);
+      const valueAt = (i: number) => values.subarray(i * valueBytes, (i + 1) * valueBytes);
       await db.txn({
         do: Array.from({ length: count }, (_, i) => ({ put: keyOf(from + i), value: valueAt(i) })),
       });
@@ -117,8 +113,7 @@ async function load() {
 
 /** Reads random keys. */
 async function gets() {
-  /** @type {number[]} */
-  const latenciesMs = [];
+  const latenciesMs: number[] = [];
   const reader = async () => {
     while (latenciesMs.length < GETS) {
       const begunAt = performance.now();
@@ -185,8 +180,7 @@ async function catchUp() {
   }
 }
 
-/** @param {LocalNode} node @param {number} index */
-async function startUntilApplied(node, index) {
+async function startUntilApplied(node: LocalNode, index: number) {
   node.launch();
   const isDone = async () => {
     const { appliedIndex, leader } = await node.status();
@@ -202,15 +196,14 @@ async function startUntilApplied(node, index) {
 
 /**
  * Runs a step and prints its row. Processor time and memory are those of the node or command that used most.
- * @param {string} name @param {() => Promise<string>} work returns the column "result"
+ * @param work returns the column "result"
  */
-async function measure(name, work) {
+async function measure(name: string, work: () => Promise<string>) {
   const termBefore = db.status().term;
   const before = readCpu(nodePids(), process.pid);
   const cpuBeforeMs = new Map(nodePids().map((pid, at) => [pid, before.servers[at] ?? 0]));
   resetPeakRss(nodePids());
-  /** @type {Map<number, { cpuMs: number, rssMib: number }>} */
-  const used = new Map();
+  const used: Map<number, { cpuMs: number; rssMib: number }> = new Map();
   const look = () => {
     for (const pid of commandPid === undefined ? nodePids() : [...nodePids(), commandPid]) {
       const cpuMs = (readCpu([pid], process.pid).servers[0] ?? 0) - (cpuBeforeMs.get(pid) ?? 0);
@@ -243,11 +236,8 @@ function nodePids() {
   return cluster.alive.map(({ pid }) => pid);
 }
 
-/**
- * Returns the longest turn of any node's event loop since this time; 0 if all were short.
- * @param {number} sinceMs
- */
-async function longestTurnMs(sinceMs) {
+/** Returns the longest turn of any node's event loop since this time; 0 if all were short. */
+async function longestTurnMs(sinceMs: number) {
   const texts = await Promise.all(
     (await readdir(turns)).map((pid) => readFile(path.join(turns, pid), 'utf8')),
   );
@@ -255,16 +245,14 @@ async function longestTurnMs(sinceMs) {
   return lines.reduce((most, [at = 0, ms = 0]) => (at >= sinceMs ? Math.max(most, ms) : most), 0);
 }
 
-/** @param {readonly string[]} args */
-async function quorate(...args) {
+async function quorate(...args: readonly string[]) {
   const running = promisify(execFile)(process.execPath, [MAIN, ...args]);
   commandPid = running.child.pid;
   running.child.once('exit', () => (commandPid = undefined));
   await running;
 }
 
-/** @param {'keys' | 'value-bytes' | 'nodes' | 'limit'} flag */
-function positive(flag) {
+function positive(flag: 'keys' | 'value-bytes' | 'nodes' | 'limit') {
   const number = Number(flags[flag]);
   if (!Number.isSafeInteger(number) || number < 1) {
     throw new Error(`--${flag} must be a whole number above 0`);
@@ -272,7 +260,6 @@ function positive(flag) {
   return number;
 }
 
-/** @param {readonly string[]} cells */
-function print(cells) {
+function print(cells: readonly string[]) {
   process.stdout.write(`| ${cells.join(' | ')} |\n`);
 }

@@ -3,15 +3,14 @@
  * minutes, so only figures that were measured seconds apart can be compared. Outside its turn a cluster is
  * paused with SIGSTOP, so that its snapshots and garbage collection cannot slow down another cluster.
  */
-import { Cluster } from './cluster.mjs';
-import { inPhaseOrder, isSupported } from './workloads.mjs';
 
-/**
- * @typedef {import('./workloads.mjs').Workload} Workload
- * @typedef {import('./cluster.mjs').Entrant} Entrant
- * @typedef {import('./run.mjs').Sample} Sample
- * @typedef {{ entrant: Entrant, cluster: Cluster, workload: Workload }} Turn
- */
+import type { Entrant } from './cluster.ts';
+import { Cluster } from './cluster.ts';
+import type { Sample } from './run.ts';
+import type { Workload } from './workloads.ts';
+import { inPhaseOrder, isSupported } from './workloads.ts';
+
+export type Turn = { entrant: Entrant; cluster: Cluster; workload: Workload };
 
 /** Even, because the order of the turns is reversed after each round. */
 export const ROUNDS_PER_REPEAT = 4;
@@ -21,12 +20,12 @@ const TURN_WARMUP_MS = 300;
 /** A pause does not stop the election timers, so a cluster sometimes elects a new leader when it resumes. */
 const MAX_TURN_ATTEMPTS = 2;
 
-/**
- * Yields one sample for each turn, with the number of its round as `repeat`.
- * @param {readonly Entrant[]} entrants @param {readonly Workload[]} workloads @param {number} rounds
- * @returns {AsyncGenerator<Sample>}
- */
-export async function* takeTurns(entrants, workloads, rounds) {
+/** Yields one sample for each turn, with the number of its round as `repeat`. */
+export async function* takeTurns(
+  entrants: readonly Entrant[],
+  workloads: readonly Workload[],
+  rounds: number,
+): AsyncGenerator<Sample> {
   for (const group of groupBy(inPhaseOrder(workloads), (each) => (each.plain ?? each).cluster)) {
     const pairs = entrants.map((entrant) => ({
       entrant,
@@ -55,10 +54,8 @@ export async function* takeTurns(entrants, workloads, rounds) {
   }
 }
 
-/** @param {readonly Turn[]} turns @param {number} rounds @returns {AsyncGenerator<Sample>} */
-async function* runRounds(turns, rounds) {
-  /** @type {Turn[]} */
-  const warm = [];
+async function* runRounds(turns: readonly Turn[], rounds: number): AsyncGenerator<Sample> {
+  const warm: Turn[] = [];
   for (const turn of turns) {
     const sample = await runTurn(turn, 0, turn.entrant.warmupMs);
     if ('error' in sample) {
@@ -75,8 +72,11 @@ async function* runRounds(turns, rounds) {
   }
 }
 
-/** @param {Turn} turn @param {number} round @param {number} warmupMs @returns {Promise<Sample>} */
-async function runTurn({ entrant, cluster, workload }, round, warmupMs) {
+async function runTurn(
+  { entrant, cluster, workload }: Turn,
+  round: number,
+  warmupMs: number,
+): Promise<Sample> {
   const about = { contender: entrant.name, workload: workload.name, repeat: round };
   const measureMs = Math.min(MAX_TURN_MS, entrant.measureMs);
   try {
@@ -97,7 +97,6 @@ async function runTurn({ entrant, cluster, workload }, round, warmupMs) {
   }
 }
 
-/** @param {readonly Workload[]} workloads @param {(workload: Workload) => string} keyOf */
-function groupBy(workloads, keyOf) {
+function groupBy(workloads: readonly Workload[], keyOf: (workload: Workload) => string) {
   return [...new Set(workloads.map(keyOf))].map((key) => workloads.filter((each) => keyOf(each) === key));
 }

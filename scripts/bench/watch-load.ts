@@ -1,4 +1,5 @@
-import { percentile } from '../../test/support/trials/figures.mjs';
+import { percentile } from '../../test/support/trials/figures.ts';
+import type { Driver } from './load.ts';
 
 /** Each value begins with the time at which its put began, measured by this process's clock. */
 const STAMP_BYTES = 8;
@@ -7,20 +8,15 @@ const STAMP_BYTES = 8;
  * Many watches of all keys in one client. Counts the events during the measurement and measures their delay.
  */
 export class WatchLoad {
-  #delaysMs = /** @type {number[]} */ ([]);
+  #delaysMs = [] as number[];
   #isMeasuring;
 
-  /** @param {() => boolean} isMeasuring */
-  constructor(isMeasuring) {
+  constructor(isMeasuring: () => boolean) {
     this.#isMeasuring = isMeasuring;
   }
 
-  /**
-   * Resolves when all watches receive events.
-   * @param {import('./load.mjs').Driver} driver
-   * @param {number} count
-   */
-  async gather({ watch }, count) {
+  /** Resolves when all watches receive events. */
+  async gather({ watch }: Driver, count: number) {
     if (count === 0) return;
     if (watch === undefined) throw new Error('this contender has no watch');
     await Promise.all(Array.from({ length: count }, () => watch('key-', (value) => this.#hear(value))));
@@ -34,16 +30,14 @@ export class WatchLoad {
     };
   }
 
-  /** @param {Uint8Array} value */
-  #hear(value) {
+  #hear(value: Uint8Array) {
     if (!this.#isMeasuring()) return;
     const begunAt = new DataView(value.buffer, value.byteOffset).getFloat64(0);
     this.#delaysMs.push(performance.now() - begunAt);
   }
 }
 
-/** @param {Uint8Array} value */
-export function stamped(value) {
+export function stamped(value: Uint8Array) {
   const copy = value.slice();
   new DataView(copy.buffer, copy.byteOffset, STAMP_BYTES).setFloat64(0, performance.now());
   return copy;

@@ -1,59 +1,82 @@
 /**
  * The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. `run`
- * returns figures by the names in figure-names.mjs.
- * @typedef {object} Trial
- * @property {string} name of the contender
- * @property {import('./contenders/list.mjs').Contender} contender
- * @property {import('./contenders/list.mjs').Instance} instance
- * @property {import('./generator.mjs').WarmGenerator} generator shared by the workloads of this cluster
- * @property {number} warmupMs
- * @property {number} measureMs
- * @property {number} scale of the workloads that count keys: 1, or less for a short look
- *
- * @typedef {import('./figure-names.mjs').Figures} Figures
- * @typedef {import('./figure-names.mjs').FigureName} FigureName
- *
- * @typedef {object} Workload
- * @property {string} name for `--workloads`
- * @property {string} about its name in the report
- * @property {readonly [FigureName, ...FigureName[]]} compared the figures for the overview
- * @property {string} cluster workloads with the same word here share one cluster
- * @property {(typeof PHASES)[number]} phase
- * @property {(trial: Trial) => Promise<Figures>} run
- * @property {number} [nodes] of the cluster, if not three
- * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
- * @property {boolean} [isSteady] it measures the throughput of a warm cluster (take-turns.mjs)
- * @property {boolean} [canDelayFsync] its servers run under contenders/delay-fsync.c
- * @property {boolean} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election
- *   timeout
- * @property {Workload} [plain] set if the cluster uses mTLS and RBAC: the same workload without them
- * @property {true} [onlyQuorate]
- * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
- * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and
- *   only once
+ * returns figures by the names in figure-names.ts.
  */
-import { etcdGenerator } from './contenders/etcd.mjs';
-import { agedStore } from './scenarios/aged-store.mjs';
-import { catchUp } from './scenarios/catch-up.mjs';
-import { commandLine } from './scenarios/command-line.mjs';
-import { failover } from './scenarios/failover.mjs';
-import { growth } from './scenarios/growth.mjs';
-import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
-import { idleWorkers, jobs } from './scenarios/jobs.mjs';
-import { largeStore } from './scenarios/large-store.mjs';
-import { maintenance } from './scenarios/maintenance.mjs';
-import { overload } from './scenarios/overload.mjs';
-import { quietFleet } from './scenarios/quiet-fleet.mjs';
-import { requests } from './scenarios/requests.mjs';
-import { slowLeader } from './scenarios/slow-leader.mjs';
-import { putsDuringTransfers } from './scenarios/transfers.mjs';
+import { etcdGenerator } from './contenders/etcd.ts';
+import type { Contender, Instance } from './contenders/list.ts';
+import type { FigureName, Figures } from './figure-names.ts';
+import type { WarmGenerator } from './generator.ts';
+import type { Order } from './load.ts';
+import { agedStore } from './scenarios/aged-store.ts';
+import { catchUp } from './scenarios/catch-up.ts';
+import { commandLine } from './scenarios/command-line.ts';
+import { failover } from './scenarios/failover.ts';
+import { growth } from './scenarios/growth.ts';
+import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.ts';
+import { idleWorkers, jobs } from './scenarios/jobs.ts';
+import { largeStore } from './scenarios/large-store.ts';
+import { maintenance } from './scenarios/maintenance.ts';
+import { overload } from './scenarios/overload.ts';
+import { quietFleet } from './scenarios/quiet-fleet.ts';
+import { requests } from './scenarios/requests.ts';
+import { slowLeader } from './scenarios/slow-leader.ts';
+import { putsDuringTransfers } from './scenarios/transfers.ts';
+
+export interface Trial {
+  /** Of the contender */
+  name: string;
+  contender: Contender;
+  instance: Instance;
+  /** Shared by the workloads of this cluster */
+  generator: WarmGenerator;
+  warmupMs: number;
+  measureMs: number;
+  /** Of the workloads that count keys: 1, or less for a short look */
+  scale: number;
+}
+
+export interface Workload {
+  /** For `--workloads` */
+  name: string;
+  /** Its name in the report */
+  about: string;
+  /** The figures for the overview */
+  compared: readonly [FigureName, ...FigureName[]];
+  /** Workloads with the same word here share one cluster */
+  cluster: string;
+  phase: (typeof PHASES)[number];
+  run: (trial: Trial) => Promise<Figures>;
+  /** Of the cluster, if not three */
+  nodes?: number;
+  /** Of a steady one */
+  order?: Partial<Order>;
+  /** It measures the throughput of a warm cluster (take-turns.ts) */
+  isSteady?: boolean;
+  /** Its servers run under contenders/delay-fsync.c */
+  canDelayFsync?: boolean;
+  /**
+   * Etcd runs with Quorate's default heartbeat interval and election
+   * timeout
+   */
+  hasQuorateTimeouts?: boolean;
+  /** Set if the cluster uses mTLS and RBAC: the same workload without them */
+  plain?: Workload;
+  onlyQuorate?: true;
+  /** The workload that measures the same for etcd, and is not run a second time */
+  forEtcd?: string;
+  /**
+   * Its figure does not depend on speed, so all contenders run it together, and
+   * only once
+   */
+  isRunOnce?: true;
+}
 
 /**
  * The order in which the workloads of one cluster run. The keys are written before `gets`. Single requests
  * follow the concurrent ones, which get the code compiled sooner. Idle cost is measured before the puts,
  * after which the faster contender would have more history in memory.
  */
-export const PHASES = /** @type {const} */ ([
+export const PHASES = [
   'new',
   'first load',
   'gets',
@@ -62,7 +85,7 @@ export const PHASES = /** @type {const} */ ([
   'puts',
   'single puts',
   'transfers',
-]);
+] as const;
 
 /** The window of the workloads that measure a new cluster. */
 const FIRST_LOAD = { warmupMs: 0, measureMs: 2_500 };
@@ -72,13 +95,11 @@ const W2 = steady('W2', '64 concurrent puts', { outstanding: 64 });
 const W3 = steady('W3', '1,000 concurrent puts', { outstanding: 1_000 });
 const R1 = steady('R1', 'sequential gets', { operation: 'get', outstanding: 1 });
 const R2 = steady('R2', '256 concurrent gets', { operation: 'get', outstanding: 256 });
-/** @type {Workload} */
-const F1 = {
+const F1: Workload = {
   ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
   compared: ['killMs', 'freezeMs'],
 };
-/** @type {Workload} */
-export const MAINTENANCE = {
+export const MAINTENANCE: Workload = {
   name: 'U1',
   about: 'maintenance under load',
   compared: [
@@ -97,8 +118,8 @@ export const MAINTENANCE = {
 };
 const N2000 = ofFleet(2_000);
 
-/** What `npm run bench` measures by default, in the order of the report. @type {readonly Workload[]} */
-export const DEFAULT_WORKLOADS = [
+/** What `npm run bench` measures by default, in the order of the report. */
+export const DEFAULT_WORKLOADS: readonly Workload[] = [
   W1,
   onNewCluster(W1),
   W2,
@@ -151,8 +172,7 @@ export const DEFAULT_WORKLOADS = [
   N2000,
 ];
 
-/** @type {readonly Workload[]} */
-export const WORKLOADS = [
+export const WORKLOADS: readonly Workload[] = [
   ...DEFAULT_WORKLOADS,
   {
     name: 'A1',
@@ -241,25 +261,17 @@ export const WORKLOADS = [
   })),
 ];
 
-/** @param {readonly Workload[]} workloads */
-export function inPhaseOrder(workloads) {
+export function inPhaseOrder(workloads: readonly Workload[]) {
   return workloads.toSorted((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
 }
 
-/** @param {Workload} workload @param {Trial['contender']} contender */
-export function isSupported({ onlyQuorate }, { checkout }) {
+export function isSupported({ onlyQuorate }: Workload, { checkout }: Trial['contender']) {
   return onlyQuorate !== true || checkout !== undefined;
 }
 
-/**
- * @param {string} name
- * @param {string} about
- * @param {Parameters<typeof requests>[0]} order
- * @returns {Workload}
- */
-function steady(name, about, order) {
+function steady(name: string, about: string, order: Parameters<typeof requests>[0]): Workload {
   const kind = order.operation === undefined ? 'puts' : 'gets';
-  const phase = order.outstanding === 1 ? /** @type {const} */ (`single ${kind}`) : kind;
+  const phase = order.outstanding === 1 ? (`single ${kind}` as const) : kind;
   return {
     name,
     about,
@@ -272,34 +284,18 @@ function steady(name, about, order) {
   };
 }
 
-/**
- * @param {string} name
- * @param {string} about
- * @param {Parameters<typeof jobs>[0]} workers
- * @returns {Workload}
- */
-function ofQueue(name, about, workers) {
-  const compared = /** @type {const} */ (['jobsPerSecond', 'putsPerSecond', 'jobsPerPut']);
+function ofQueue(name: string, about: string, workers: Parameters<typeof jobs>[0]): Workload {
+  const compared = ['jobsPerSecond', 'putsPerSecond', 'jobsPerPut'] as const;
   return { name, about, compared, cluster: 'queue', phase: 'new', run: jobs(workers), onlyQuorate: true };
 }
 
-/**
- * @param {string} name
- * @param {string} about
- * @param {Parameters<typeof largeStore>[0]} size
- * @returns {Workload}
- */
-function ofLargeStore(name, about, size) {
-  const compared = /** @type {const} */ (['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds']);
+function ofLargeStore(name: string, about: string, size: Parameters<typeof largeStore>[0]): Workload {
+  const compared = ['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds'] as const;
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
 }
 
-/**
- * Its faults leave a node down, so each fleet needs its own cluster.
- * @param {number} clients
- * @returns {Workload}
- */
-function ofFleet(clients) {
+/** Its faults leave a node down, so each fleet needs its own cluster. */
+function ofFleet(clients: number): Workload {
   const name = `N${clients}`;
   return {
     name,
@@ -318,14 +314,12 @@ function ofFleet(clients) {
   };
 }
 
-/** @param {string} name @param {number} delayMs @returns {Workload} */
-function withSlowLeader(name, delayMs) {
+function withSlowLeader(name: string, delayMs: number): Workload {
   const about = `slow leader: ${delayMs} ms added to each fsync`;
   return { ...onEmptyCluster(name, about, 'finalP50Ms', slowLeader(delayMs)), canDelayFsync: true };
 }
 
-/** @param {Workload} workload @returns {Workload} */
-function onNewCluster({ name, about, order }) {
+function onNewCluster({ name, about, order }: Workload): Workload {
   return {
     ...steady(`${name}new`, `${about}, new cluster`, { ...order, ...FIRST_LOAD }),
     isSteady: false,
@@ -333,8 +327,7 @@ function onNewCluster({ name, about, order }) {
   };
 }
 
-/** @param {Workload} plain @returns {Workload} */
-function secured(plain) {
+function secured(plain: Workload): Workload {
   return {
     ...plain,
     name: `${plain.name}s`,
@@ -344,8 +337,7 @@ function secured(plain) {
   };
 }
 
-/** @param {Workload} workload @returns {Workload} */
-function onFiveNodes(workload) {
+function onFiveNodes(workload: Workload): Workload {
   return {
     ...workload,
     name: `${workload.name}x5`,
@@ -355,8 +347,7 @@ function onFiveNodes(workload) {
   };
 }
 
-/** @param {Workload} workload @returns {Workload} */
-function withGoClient({ name, about, compared, cluster, phase, run, isSteady = false }) {
+function withGoClient({ name, about, compared, cluster, phase, run, isSteady = false }: Workload): Workload {
   return {
     name: `${name}go`,
     about: `${about}, etcd Go client`,
@@ -370,13 +361,6 @@ function withGoClient({ name, about, compared, cluster, phase, run, isSteady = f
   };
 }
 
-/**
- * @param {string} name
- * @param {string} about
- * @param {FigureName} figure
- * @param {Workload['run']} run
- * @returns {Workload}
- */
-function onEmptyCluster(name, about, figure, run) {
+function onEmptyCluster(name: string, about: string, figure: FigureName, run: Workload['run']): Workload {
   return { name, about, compared: [figure], cluster: name, phase: 'new', run };
 }

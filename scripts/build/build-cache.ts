@@ -19,9 +19,9 @@ const STAMP = path.join('dist', '.build-stamp');
 
 /**
  * Calls `build` unless `dist` is the complete result of a successful build of the current inputs.
- * @param {string} root @param {() => void} build must not return if it fails
+ * @param build must not return if it fails
  */
-export function buildIfStale(root, build) {
+export function buildIfStale(root: string, build: () => void) {
   const file = path.join(root, STAMP);
   // Hashed before the build, so that an edit during the build triggers another one.
   const inputs = hashOf(root, INPUTS);
@@ -31,11 +31,10 @@ export function buildIfStale(root, build) {
   writeFileSync(file, stamp());
 }
 
-/** @param {string} root @param {readonly string[]} names files and directories; missing ones are skipped */
-function hashOf(root, names) {
+/** @param names files and directories; missing ones are skipped */
+function hashOf(root: string, names: readonly string[]) {
   const hash = createHash('sha256');
-  /** @param {string} name */
-  const add = (name) => {
+  const add = (name: string) => {
     const file = path.join(root, name);
     const stats = statSync(file, { throwIfNoEntry: false });
     if (stats === undefined || name === STAMP || name.endsWith('.md')) return;

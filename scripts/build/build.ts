@@ -6,11 +6,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-import { buildIfStale } from './build-cache.mjs';
+import { buildIfStale } from './build-cache.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const COMPILER = 'node_modules/typescript/bin/tsc';
-const STEPS = [[COMPILER, '-p', 'tsconfig.build.json'], ['scripts/build/bundle.mjs']];
+const STEPS = [[COMPILER, '-p', 'tsconfig.build.json'], ['scripts/build/bundle.ts']];
 
 buildIfStale(ROOT, () => {
   if (!existsSync(path.join(ROOT, COMPILER))) {

@@ -5,18 +5,19 @@
  */
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import type { BuildOptions } from 'esbuild';
 
-import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';
-import { bundle, licenseComment, licensesOf, ROOT } from './licensed-bundle.mjs';
-import { loadWithRequire } from './load-with-require.mjs';
-import { writeRequirable } from './requirable.mjs';
+import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.ts';
+import { bundle, licenseComment, licensesOf, ROOT } from './licensed-bundle.ts';
+import { loadWithRequire } from './load-with-require.ts';
+import { writeRequirable } from './requirable.ts';
 
-/** @type {{ dependencies: Record<string, string> }} */
-const { dependencies } = JSON.parse(await readFile(path.join(ROOT, 'package.json'), 'utf8'));
+const { dependencies }: { dependencies: Record<string, string> } = JSON.parse(
+  await readFile(path.join(ROOT, 'package.json'), 'utf8'),
+);
 const OUT = 'dist/bin';
 
-/** @type {import('esbuild').BuildOptions} */
-const COMMAND_LINE = {
+const COMMAND_LINE: BuildOptions = {
   outdir: OUT,
   bundle: true,
   platform: 'node',
@@ -93,8 +94,7 @@ await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await license
 
 // Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also
 // built as CommonJS.
-/** @type {import('esbuild').BuildOptions} */
-const COMMONJS = {
+const COMMONJS: BuildOptions = {
   outdir: 'dist/client',
   outExtension: { '.js': '.cjs' },
   bundle: true,

@@ -11,17 +11,16 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/**
- * @typedef {{ version?: string, dev?: boolean, optionalDependencies?: Record<string, string> }} LockEntry
- * @typedef {{ packages: Record<string, LockEntry & Record<string, unknown>> }} Lock
- */
+export type LockEntry = { version?: string; dev?: boolean; optionalDependencies?: Record<string, string> };
+
+export type Lock = { packages: Record<string, LockEntry & Record<string, unknown>> };
+
 const SYSTEMS = ['android', 'darwin', 'freebsd', 'linux', 'openharmony', 'win32'];
 const PROCESSORS = ['arm64', 'arm', 'ia32', 'ppc64', 'riscv64', 's390x', 'x64'];
 const EXACT = /^\d+\.\d+\.\d+$/u;
 
 const file = path.resolve(import.meta.dirname, '../..', process.argv[2] ?? '.', 'package-lock.json');
-/** @type {Lock} */
-const lock = JSON.parse(await readFile(file, 'utf8'));
+const lock: Lock = JSON.parse(await readFile(file, 'utf8'));
 const missing = missingBuilds(lock);
 for (const { name, entry } of missing) lock.packages[`node_modules/${name}`] = entry;
 lock.packages = Object.fromEntries(
@@ -30,8 +29,7 @@ lock.packages = Object.fromEntries(
 await writeFile(file, `${JSON.stringify(lock, null, 2)}\n`);
 process.stdout.write(`${missing.length} builds for other platforms added\n`);
 
-/** @param {Lock} from */
-function missingBuilds({ packages }) {
+function missingBuilds({ packages }: Lock) {
   return Object.values(packages).flatMap((owner) =>
     Object.entries(owner.optionalDependencies ?? {})
       .filter(([name, version]) => packages[`node_modules/${name}`] === undefined && EXACT.test(version))
@@ -39,8 +37,7 @@ function missingBuilds({ packages }) {
   );
 }
 
-/** @param {string} name @param {string} version @param {boolean} dev */
-function entryOf(name, version, dev) {
+function entryOf(name: string, version: string, dev: boolean) {
   const words = (name.split('/').at(-1) ?? name).split('-');
   const os = SYSTEMS.filter((system) => words.includes(system));
   const cpu = PROCESSORS.filter((processor) => words.includes(processor));
@@ -49,7 +46,6 @@ function entryOf(name, version, dev) {
   return { version, cpu, ...(dev ? { dev } : {}), ...(libc ? { libc } : {}), optional: true, os };
 }
 
-/** @param {readonly string[]} words */
-function glibc(words) {
+function glibc(words: readonly string[]) {
   return words.some((word) => word.startsWith('gnu')) ? ['glibc'] : undefined;
 }

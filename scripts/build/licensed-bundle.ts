@@ -4,6 +4,7 @@
  */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import type { BuildOptions } from 'esbuild';
 import { build } from 'esbuild';
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
@@ -11,11 +12,10 @@ export const ROOT = path.resolve(import.meta.dirname, '../..');
 /**
  * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so
  * that the bundlers of users keep it.
- * @param {import('esbuild').BuildOptions} options
- * @returns {Promise<{ files: string[], inputs: string[] }>} the absolute paths that it wrote, and the files
- *   in them
+ * @returns the absolute paths that it wrote, and the files
+ * in them
  */
-export async function bundle(options) {
+export async function bundle(options: BuildOptions): Promise<{ files: string[]; inputs: string[] }> {
   const { metafile, outputFiles } = await build({
     absWorkingDir: ROOT,
     logLevel: 'warning',
@@ -37,25 +37,20 @@ export async function bundle(options) {
   return { files: [...inputsByFile.keys()], inputs: [...inputsByFile.values()].flat() };
 }
 
-/**
- * Returns a comment for JavaScript or CSS; empty if no input is from a package.
- * @param {readonly string[]} inputs
- */
-export async function licenseComment(inputs) {
+/** Returns a comment for JavaScript or CSS; empty if no input is from a package. */
+export async function licenseComment(inputs: readonly string[]) {
   const text = await licensesOf(inputs);
   return text === '' ? '' : `/*! This file contains:\n\n${text.replaceAll('*/', '* /')}*/\n`;
 }
 
 /**
  * Returns the licenses of the packages to which these files belong. The name and version of each is a line of
- * its own, by which list-of-packages.mjs finds them.
- * @param {readonly string[]} inputs
+ * its own, by which list-of-packages.ts finds them.
  */
-export async function licensesOf(inputs) {
+export async function licensesOf(inputs: readonly string[]) {
   const dirs = inputs.flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
   const licenses = [...new Set(dirs)].toSorted().map(async (dir) => {
-    /** @param {string} file */
-    const read = async (file) => (await readFile(path.resolve(ROOT, dir, file), 'utf8')).trim();
+    const read = async (file: string) => (await readFile(path.resolve(ROOT, dir, file), 'utf8')).trim();
     const names = (await readdir(path.resolve(ROOT, dir))).toSorted();
     if (!names.some((name) => /^licen[cs]e/iu.test(name))) {
       throw new Error(`${dir} has no license, and may not be part of a bundle`);

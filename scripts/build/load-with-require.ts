@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import type { Plugin } from 'esbuild';
 
 const NAMESPACE = 'required';
 
@@ -6,9 +7,8 @@ const NAMESPACE = 'required';
  * Returns a plugin of esbuild that makes a bundle of ES modules load these CommonJS packages with `require`.
  * For an `import`, Node.js first scans their source for the names of exports: 80 ms of processor time for
  * `ws` alone.
- * @param {readonly string[]} packages @returns {import('esbuild').Plugin}
  */
-export function loadWithRequire(packages) {
+export function loadWithRequire(packages: readonly string[]): Plugin {
   return {
     name: 'load with require',
     setup(bundler) {

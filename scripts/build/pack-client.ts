@@ -12,9 +12,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { transform } from 'esbuild';
 
-import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';
-import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
-import { publicDeclarations } from './public-declarations.mjs';
+import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.ts';
+import { bundle, licensesOf, ROOT } from './licensed-bundle.ts';
+import { publicDeclarations } from './public-declarations.ts';
 
 const NAME = 'quorate-kv-client';
 /** As paths in `dist/client`, without their extension. */
@@ -142,13 +142,12 @@ async function writeManifest() {
   await write('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
-/** @param {Record<string, unknown>} object @param {readonly string[]} fields */
-function pick(object, fields) {
+function pick(object: Record<string, unknown>, fields: readonly string[]) {
   return Object.fromEntries(fields.map((field) => [field, object[field]]));
 }
 
-/** Makes examples import the SDK from this package. @param {string} text */
-function withOwnName(text) {
+/** Makes examples import the SDK from this package. */
+function withOwnName(text: string) {
   const imports = new RegExp(
     String.raw`(from |require\(|import\()'quorate-kv(/(?:${SUBPATHS.join('|')}))?'`,
     'gu',
@@ -156,13 +155,13 @@ function withOwnName(text) {
   return text.replaceAll(imports, `$1'${NAME}$2'`);
 }
 
-/** @param {string} file in the repository */
-async function read(file) {
+/** @param file in the repository */
+async function read(file: string) {
   return await readFile(path.join(ROOT, file), 'utf8');
 }
 
-/** @param {string} file in the package @param {string} text */
-async function write(file, text) {
+/** @param file in the package */
+async function write(file: string, text: string) {
   await mkdir(path.dirname(path.join(dir, file)), { recursive: true });
   await writeFile(path.join(dir, file), text);
 }

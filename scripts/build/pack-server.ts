@@ -10,15 +10,15 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'n
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/**
- * @typedef {object} Locked an entry of the lockfile
- * @property {Record<string, string>} [dependencies]
- * @property {Record<string, string>} [optionalDependencies]
- * @property {Record<string, string>} [peerDependencies]
- * @property {Record<string, { optional?: boolean }>} [peerDependenciesMeta]
- * @property {string[]} [cpu]
- * @property {string} [integrity]
- */
+/** An entry of the lockfile */
+export interface Locked {
+  dependencies?: Record<string, string>;
+  optionalDependencies?: Record<string, string>;
+  peerDependencies?: Record<string, string>;
+  peerDependenciesMeta?: Record<string, { optional?: boolean }>;
+  cpu?: string[];
+  integrity?: string;
+}
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const ARCHITECTURES = ['x64', 'arm64'];
@@ -62,10 +62,9 @@ async function installDependencies() {
   }
 }
 
-/** Returns the entries that `dependencies` lead to, by directory. @param {Record<string, Locked>} locked */
-function productionPackages(locked) {
-  /** @type {Map<string, Locked>} */
-  const found = new Map([['', { dependencies }]]);
+/** Returns the entries that `dependencies` lead to, by directory. */
+function productionPackages(locked: Record<string, Locked>) {
+  const found: Map<string, Locked> = new Map([['', { dependencies }]]);
   for (const [from, entry] of found) {
     const peers = Object.keys(entry.peerDependencies ?? {}).filter(
       (name) => entry.peerDependenciesMeta?.[name]?.optional !== true,
@@ -82,11 +81,8 @@ function productionPackages(locked) {
   return Object.fromEntries(found);
 }
 
-/**
- * Returns the directory in which Node.js finds the package `name` from the directory `from`.
- * @param {Record<string, Locked>} locked @param {string} from @param {string} name @returns {string}
- */
-function locate(locked, from, name) {
+/** Returns the directory in which Node.js finds the package `name` from the directory `from`. */
+function locate(locked: Record<string, Locked>, from: string, name: string): string {
   const location = path.posix.join(from, 'node_modules', name);
   if (location in locked) return location;
   assert(from !== '.', `the lockfile has no entry for ${name}`);
@@ -104,12 +100,11 @@ async function checkBindings() {
   assert(missing.length === 0, `native bindings are missing: ${missing.join(', ')}`);
 }
 
-/** @param {string} file in the repository */
-async function readJson(file) {
+/** @param file in the repository */
+async function readJson(file: string) {
   return JSON.parse(await readFile(path.join(ROOT, file), 'utf8'));
 }
 
-/** @param {string} program @param {string[]} args @param {string} cwd */
-function run(program, args, cwd) {
+function run(program: string, args: string[], cwd: string) {
   return execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }

@@ -7,6 +7,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
+export type Statement = { text: string; name: string; uses: { file: string; name: string }[] };
+
 const ALL = '*';
 const COMMENT = /\/\*\*.*?\*\//gsu;
 const STATEMENT_START = String.raw`^(?:/\*\*(?:(?!\*/)[^])*\*/\n)?(?:import|export|declare|type|interface|///) `;
@@ -17,18 +19,13 @@ const STATEMENT = new RegExp(`${STATEMENT_START}[^]*?(?=${STATEMENT_START}|(?![^
  */
 const INTERNAL_CONSTRUCTOR = /^ +\/\*\*(?:(?!\*\/)[^])*@internal\s+\*\/\n +constructor\(.*\);\n/gmu;
 
-/** @typedef {{ text: string, name: string, uses: { file: string, name: string }[] }} Statement */
-
 /**
  * Returns the reduced text of each file that is still needed.
- * @param {string} root
- * @param {string[]} entries paths relative to `root`
+ * @param entries paths relative to `root`
  */
-export function publicDeclarations(root, entries) {
-  /** @type {Map<string, Statement[]>} */
-  const files = new Map();
-  /** @type {Set<Statement>} */
-  const kept = new Set();
+export function publicDeclarations(root: string, entries: string[]) {
+  const files: Map<string, Statement[]> = new Map();
+  const kept: Set<Statement> = new Set();
   const wanted = entries.map((file) => ({ file, name: ALL }));
   for (const { file, name } of wanted) {
     const statements = files.get(file) ?? parse(file, readFileSync(path.join(root, file), 'utf8'));
@@ -47,8 +44,7 @@ export function publicDeclarations(root, entries) {
   });
 }
 
-/** @param {string} file @param {string} source @returns {Statement[]} */
-function parse(file, source) {
+function parse(file: string, source: string): Statement[] {
   const resolve = (specifier = '') =>
     path.posix.join(path.posix.dirname(file), specifier.replace(/\.[jt]s$/u, '.d.ts'));
   return [...source.replaceAll(INTERNAL_CONSTRUCTOR, '').matchAll(STATEMENT)].flatMap(([text]) => {

@@ -15,14 +15,11 @@ module.exports = createRequire(__filename)(process.versions.pnp === undefined ? 
  * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to
  * require an ES module with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same
  * module, unless one has been bundled.
- *
- * @param {string} dir
- * @param {readonly string[]} bundled the absolute paths of the CommonJS bundles
+ * @param bundled the absolute paths of the CommonJS bundles
  */
-export async function writeRequirable(dir, bundled) {
+export async function writeRequirable(dir: string, bundled: readonly string[]) {
   const file = path.join(dir, 'index.js');
-  /** @type {Readonly<Record<string, unknown>>} */
-  const values = await import(pathToFileURL(file).href);
+  const values: Readonly<Record<string, unknown>> = await import(pathToFileURL(file).href);
   const from = `'./index.js' with { 'resolution-mode': 'import' }`;
   const lines = [`import type * as esm from ${from};`, `export type * from ${from};`];
   for (const [name, value] of Object.entries(values)) {
@@ -39,9 +36,8 @@ export async function writeRequirable(dir, bundled) {
 /**
  * Returns a CommonJS module whose functions wait for the import of `index.js`. On Node.js 20, `require` of an
  * ES module bypasses the loader of Yarn's Plug'n'Play, and so cannot find that module's imports.
- * @param {Readonly<Record<string, unknown>>} values
  */
-function deferredExportsOf(values) {
+function deferredExportsOf(values: Readonly<Record<string, unknown>>) {
   const lines = Object.entries(values).map(([name, value]) => {
     if (name === 'QuorateError') return `exports.${name} = require('../client/index.cjs').${name};`;
     if (!isAsyncFunction(value)) throw new Error(`the export ${name} must be an async function`);
@@ -50,7 +46,6 @@ function deferredExportsOf(values) {
   return `const loading = import('./index.js');\n${lines.join('\n')}\n`;
 }
 
-/** @param {unknown} value */
-function isClass(value) {
+function isClass(value: unknown) {
   return typeof value === 'function' && Function.prototype.toString.call(value).startsWith('class');
 }

@@ -1,5 +1,5 @@
 /**
- * Tests the server archive on arm64, emulated by QEMU: `node scripts/campaigns/arm64.mjs [ARCHIVE]`. Without
+ * Tests the server archive on arm64, emulated by QEMU: `node scripts/campaigns/arm64.ts [ARCHIVE]`. Without
  * an argument, it packs the current build. It needs Debian on x64, and fetches Node.js from Debian sid.
  *
  * In a mixed cluster, a leader of each architecture is killed during writes. All nodes must end with every
@@ -12,19 +12,21 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { run } from '../../test/support/engine/command.mjs';
-import { provide } from '../../test/support/engine/system-packages.mjs';
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
-import { CACHE } from '../../test/support/programs/cache-directory.mjs';
-import { unpackFromSid } from '../../test/support/programs/debian-sid.mjs';
-import { packServer } from '../../test/support/versions/server-archive.mjs';
+import { run } from '../../test/support/engine/command.ts';
+import { provide } from '../../test/support/engine/system-packages.ts';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
+import { CACHE } from '../../test/support/programs/cache-directory.ts';
+import { unpackFromSid } from '../../test/support/programs/debian-sid.ts';
+import { packServer } from '../../test/support/versions/server-archive.ts';
 
-/**
- * @typedef {{ name: string, nodejs: string, nodeId: string }} Platform `nodeId` is a node that runs on it
- * @typedef {Awaited<ReturnType<Cluster['connect']>>} Client
- * @typedef {Map<string, number>} Writes revisions by key
- */
+/** `nodeId` is a node that runs on it */
+export type Platform = { name: string; nodejs: string; nodeId: string };
+
+export type Client = Awaited<ReturnType<Cluster['connect']>>;
+
+/** Revisions by key */
+export type Writes = Map<string, number>;
 
 const QEMU = { program: 'qemu-aarch64-static', packages: ['qemu-user-static'] };
 const ARM64_ROOT = path.join(CACHE, 'nodejs-arm64');
@@ -74,8 +76,7 @@ async function runMixedCluster() {
       TIMEOUT_MS,
     );
     const db = await cluster.connect({ timeoutMs: TIMEOUT_MS });
-    /** @type {Writes} */
-    const writes = new Map();
+    const writes: Writes = new Map();
     for (const platform of [arm64, x64]) await killLeader(cluster, platform, () => write(db, writes));
     await db.close();
     await compareDigests(cluster);
@@ -89,8 +90,7 @@ async function runMixedCluster() {
   }
 }
 
-/** @param {Cluster} cluster @param {Platform} platform @param {() => Promise<void>} writeMore */
-async function killLeader(cluster, { name, nodeId }, writeMore) {
+async function killLeader(cluster: Cluster, { name, nodeId }: Platform, writeMore: () => Promise<void>) {
   const lead = async () => {
     await quorate(x64, ['transfer', '--to', nodeId, '--endpoints', cluster.endpoints]);
     await writeMore();
@@ -104,8 +104,8 @@ async function killLeader(cluster, { name, nodeId }, writeMore) {
   print(`the cluster survived the kill of its ${name} leader`);
 }
 
-/** Rejects if a write fails. @param {Client} db @param {Writes} writes */
-async function write(db, writes) {
+/** Rejects if a write fails. */
+async function write(db: Client, writes: Writes) {
   for (let count = 0; count < WRITES_PER_PHASE; count += 1) {
     const key = `written/${writes.size}`;
     const { revision } = await db.put(key, randomBytes(writes.size));
@@ -113,13 +113,13 @@ async function write(db, writes) {
   }
 }
 
-/** Waits longer than the harness does for a native node. @param {Cluster} cluster */
-async function untilRecovered(cluster) {
+/** Waits longer than the harness does for a native node. */
+async function untilRecovered(cluster: Cluster) {
   await waitFor('all nodes recovered', () => cluster.fullyRecovered(), TIMEOUT_MS);
 }
 
-/** Kills all nodes at once, because a graceful stop would append entries to some logs. @param {Cluster} cluster */
-async function compareDigests(cluster) {
+/** Kills all nodes at once, because a graceful stop would append entries to some logs. */
+async function compareDigests(cluster: Cluster) {
   await cluster.fullyRecovered();
   await Promise.all(cluster.nodes.map((node) => cluster.kill9(node)));
   const digests = new Set();
@@ -133,8 +133,7 @@ async function compareDigests(cluster) {
   assert.equal(digests.size, 1, 'the digests differ');
 }
 
-/** @param {Platform} from @param {Platform} to @param {Writes} writes */
-async function restore(from, to, writes) {
+async function restore(from: Platform, to: Platform, writes: Writes) {
   const cluster = await Cluster.plan({ nodes: 1, dataDirs: [path.join(dir, to.name, 'n1')] });
   try {
     const { name, peers } = cluster.backend;
@@ -154,12 +153,10 @@ async function restore(from, to, writes) {
   }
 }
 
-/** @param {Platform} platform @param {readonly string[]} args */
-function quorate({ nodejs }, args) {
+function quorate({ nodejs }: Platform, args: readonly string[]) {
   return run(nodejs, [main, ...args], { cwd: dir, timeoutMs: TIMEOUT_MS });
 }
 
-/** @param {string} line */
-function print(line) {
+function print(line: string) {
   process.stdout.write(`${line}\n`);
 }

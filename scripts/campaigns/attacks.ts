@@ -1,9 +1,9 @@
 /**
  * Runs the attacks of test/faults/attacks/kinds/ at full size against a cluster with default settings:
  *
- *   node scripts/campaigns/attacks.mjs                                    all attacks
- *   node scripts/campaigns/attacks.mjs mutated-messages --seconds 3600    one attack; those with random input run for this time
- *   node scripts/campaigns/attacks.mjs --anonymous                        against nodes with TLS, without a certificate or token
+ *   node scripts/campaigns/attacks.ts                                    all attacks
+ *   node scripts/campaigns/attacks.ts mutated-messages --seconds 3600    one attack; those with random input run for this time
+ *   node scripts/campaigns/attacks.ts --anonymous                        against nodes with TLS, without a certificate or token
  *
  * Prints one JSON line per attack. Exits with 1 if a node crashed or used too much memory, or if the attack
  * missed a goal for elections, event loop delay or the throughput of other clients. With `--ignore-misses`,
@@ -19,8 +19,8 @@ import {
   runAnonymously,
   runAttack,
   violationsOf,
-} from '../../test/faults/attacks/attack.mjs';
-import { numberOf } from '../../test/support/number-of.mjs';
+} from '../../test/faults/attacks/attack.ts';
+import { numberOf } from '../../test/support/number-of.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

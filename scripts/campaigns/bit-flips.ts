@@ -3,8 +3,8 @@
  * watermark, snapshots and their manifests. After each flip, the real storage code opens the directory and
  * reads everything:
  *
- *   npm run build && node scripts/campaigns/bit-flips.mjs            some minutes
- *   node scripts/campaigns/bit-flips.mjs --every 8 --from 3          every eighth bit, beginning with the fourth
+ *   npm run build && node scripts/campaigns/bit-flips.ts            some minutes
+ *   node scripts/campaigns/bit-flips.ts --every 8 --from 3          every eighth bit, beginning with the fourth
  *
  * Allowed outcomes: the data is unchanged; the directory is rejected with an error code; or the log is
  * unchanged, and a snapshot is missing or one of its chunks is rejected. Exits with 1 for any other outcome,
@@ -12,28 +12,29 @@
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 
-/**
- * @typedef {import('../../test/simulator/disk/index.ts').DiskImage} DiskImage
- * @typedef {import('../../src/storage/index.ts').DataDirectory} DataDirectory
- * @typedef {import('../../src/storage/index.ts').LogStore} LogStore
- * @typedef {import('../../src/raft/contract/entry.ts').Entry} Entry
- * @typedef {{ readonly name: string, readonly bits: number, readonly flip: (image: DiskImage, bit: number) =>
- *   void }} Target
- * @typedef {{ readonly log: unknown, readonly snapshots: readonly string[] }} Found
- */
+import type { Entry } from '../../src/raft/contract/entry.ts';
+import type { MemberId } from '../../src/raft/contract/types.ts';
+import type { DataDirectory, LogStore } from '../../src/storage/index.ts';
+import type { DiskImage } from '../../test/simulator/disk/index.ts';
 
-/** @template T @param {string} name @returns {Promise<T>} */
-const built = async (name) => await import(new URL(`../../dist/${name}`, import.meta.url).href);
-/** @type {typeof import('../../test/simulator/disk/index.ts')} */
-const { SimulatedDisk } = await built('sim/disk/index.js');
-/** @type {typeof import('../../test/simulator/kernel/kernel.ts')} */
-const { Kernel } = await built('sim/kernel/kernel.js');
-/** @type {typeof import('../../test/simulator/kernel/random.ts')} */
-const { RandomSource } = await built('sim/kernel/random.js');
-/** @type {typeof import('../../src/storage/index.ts')} */
-const { openDataDirectory } = await built('storage/index.js');
-/** @type {typeof import('../../src/wire/errors.ts')} */
-const { QuorateError } = await built('wire/errors.js');
+export type Target = {
+  readonly name: string;
+  readonly bits: number;
+  readonly flip: (image: DiskImage, bit: number) => void;
+};
+
+export type Found = { readonly log: unknown; readonly snapshots: readonly string[] };
+
+const built = async <T>(name: string): Promise<T> =>
+  await import(new URL(`../../dist/${name}`, import.meta.url).href);
+const { SimulatedDisk }: typeof import('../../test/simulator/disk/index.ts') =
+  await built('sim/disk/index.js');
+const { Kernel }: typeof import('../../test/simulator/kernel/kernel.ts') =
+  await built('sim/kernel/kernel.js');
+const { RandomSource }: typeof import('../../test/simulator/kernel/random.ts') =
+  await built('sim/kernel/random.js');
+const { openDataDirectory }: typeof import('../../src/storage/index.ts') = await built('storage/index.js');
+const { QuorateError }: typeof import('../../src/wire/errors.ts') = await built('wire/errors.js');
 
 const CHUNK_BYTES = 4_096;
 const ENTRY_BYTES = 1_000;
@@ -48,8 +49,7 @@ const { values } = parseArgs({
 const every = Number(values.every);
 const image = await intactImage();
 const before = await found(image);
-/** @type {Map<string, number>} */
-const outcomes = new Map();
+const outcomes: Map<string, number> = new Map();
 const startedAt = Date.now();
 let flipped = 0;
 for (const { name, bits, flip } of targets(image)) {
@@ -86,17 +86,14 @@ async function intactImage() {
   return disk.snapshot();
 }
 
-/** @param {string} id @returns {id is import('../../src/raft/contract/types.ts').MemberId} */
-function isNodeId(id) {
+function isNodeId(id: string): id is MemberId {
   return id !== '';
 }
 
-/** @param {LogStore} log @param {number} seq @returns {Promise<void>} */
-function written(log, seq) {
+function written(log: LogStore, seq: number): Promise<void> {
   const term = Math.ceil(seq / 3);
   const first = 4 * (seq - 1) + 1;
-  /** @type {Entry[]} */
-  const append = Array.from({ length: 4 }, (_, i) => ({
+  const append: Entry[] = Array.from({ length: 4 }, (_, i) => ({
     kind: 'command',
     index: first + i,
     term,
@@ -111,8 +108,7 @@ function written(log, seq) {
   });
 }
 
-/** @param {DataDirectory} directory @param {number} index @param {number} term */
-async function snapshot({ snapshots }, index, term) {
+async function snapshot({ snapshots }: DataDirectory, index: number, term: number) {
   const writer = snapshots.begin(`${index}-0000000${term}`);
   for (const fill of [1, 2]) {
     await new Promise((resolve) => {
@@ -131,8 +127,7 @@ async function snapshot({ snapshots }, index, term) {
   await writer.finish({ clusterId: 'c'.repeat(32), last, term: 1, membership, ...more });
 }
 
-/** @param {DiskImage} disk @returns {readonly Target[]} */
-function targets({ records, files }) {
+function targets({ records, files }: DiskImage): readonly Target[] {
   const ofRecords = Array.from({ length: records.size }, (_, position) => {
     const record = records.at(position);
     const bits = 8 * ((record?.key.length ?? 0) + (record?.value.length ?? 0));
@@ -140,19 +135,18 @@ function targets({ records, files }) {
     return {
       name,
       bits,
-      flip: (/** @type {DiskImage} */ copy, /** @type {number} */ bit) => copy.flipRecordBit(position, bit),
+      flip: (copy: DiskImage, bit: number) => copy.flipRecordBit(position, bit),
     };
   });
   const ofFiles = [...files].map(([file, content]) => ({
     name: file.replace(/\d+-\d+/u, 'a snapshot'),
     bits: 8 * content.length,
-    flip: (/** @type {DiskImage} */ copy, /** @type {number} */ bit) => copy.flipFileBit(file, bit),
+    flip: (copy: DiskImage, bit: number) => copy.flipFileBit(file, bit),
   }));
   return [...ofRecords, ...ofFiles];
 }
 
-/** @param {DiskImage} copy @returns {Promise<string>} */
-async function classify(copy) {
+async function classify(copy: DiskImage): Promise<string> {
   try {
     const { log, snapshots } = await found(copy);
     if (!isDeepStrictEqual(log, before.log)) return 'WRONG, another log';
@@ -165,8 +159,7 @@ async function classify(copy) {
   }
 }
 
-/** @param {DiskImage} copy @returns {Promise<Found>} */
-async function found(copy) {
+async function found(copy: DiskImage): Promise<Found> {
   const disk = new SimulatedDisk('n1', new RandomSource(1));
   disk.restore(copy);
   return await inDirectory(disk, async ({ identity, snapshots }, log) => {
@@ -179,7 +172,7 @@ async function found(copy) {
     });
     const chunks = snapshots.manifests.flatMap(({ id, chunks: crcs }) =>
       crcs.map(async (_, chunk) => {
-        const bytes = await snapshots.read(id, chunk).catch((/** @type {unknown} */ error) => {
+        const bytes = await snapshots.read(id, chunk).catch((error: unknown) => {
           if (QuorateError.is(error)) return error.code;
           throw error;
         });
@@ -190,13 +183,10 @@ async function found(copy) {
   });
 }
 
-/**
- * @template T
- * @param {InstanceType<typeof SimulatedDisk>} disk
- * @param {(directory: DataDirectory, log: LogStore) => Promise<T>} look
- * @returns {Promise<T>}
- */
-async function inDirectory(disk, look) {
+async function inDirectory<T>(
+  disk: InstanceType<typeof SimulatedDisk>,
+  look: (directory: DataDirectory, log: LogStore) => Promise<T>,
+): Promise<T> {
   const kernel = new Kernel();
   const opening = (async () => {
     const directory = await openDataDirectory({

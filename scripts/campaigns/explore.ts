@@ -1,8 +1,8 @@
 /**
  * Runs the model checker on the real Raft core (docs/internals/simulator.md#the-model-checker):
  *
- *   npm run build && node scripts/campaigns/explore.mjs
- *   node --max-old-space-size=6000 scripts/campaigns/explore.mjs --scenario pull-joint --proposals 1 --minutes 20
+ *   npm run build && node scripts/campaigns/explore.ts
+ *   node --max-old-space-size=6000 scripts/campaigns/explore.ts --scenario pull-joint --proposals 1 --minutes 20
  *
  * Runs every scenario by default. A flag named after a bound overrides it; `--minutes` and `--states` limit
  * each scenario. Exits with 1 if an invariant is violated, a coverage goal is missed, or an exploration is
@@ -10,10 +10,10 @@
  */
 import { parseArgs } from 'node:util';
 
-/**
- * @typedef {import('../../test/simulator/explore/index.ts').ExplorationScenario} Scenario
- * @typedef {import('../../test/simulator/explore/index.ts').ExplorationReport} Report
- */
+import type {
+  ExplorationReport as Report,
+  ExplorationScenario as Scenario,
+} from '../../test/simulator/explore/index.ts';
 
 const MINUTE_MS = 60_000;
 const BOUNDS = [
@@ -42,8 +42,9 @@ const {
   ...overrides
 } = Object.fromEntries(Object.entries(flags).map(([name, text]) => [name, parseCount(name, String(text))]));
 
-/** @type {typeof import('../../test/simulator/explore/index.ts')} */
-const { explore, SCENARIOS } = await import(new URL('../../dist/sim/explore/index.js', import.meta.url).href);
+const { explore, SCENARIOS }: typeof import('../../test/simulator/explore/index.ts') = await import(
+  new URL('../../dist/sim/explore/index.js', import.meta.url).href
+);
 
 const selected = SCENARIOS.filter(({ name }) => wanted === undefined || name === wanted);
 if (selected.length === 0) {
@@ -51,8 +52,8 @@ if (selected.length === 0) {
 }
 for (const scenario of selected) if (!run({ ...scenario, ...overrides })) process.exitCode = 1;
 
-/** Explores a scenario, and returns whether it passed. @param {Scenario} scenario */
-function run(scenario) {
+/** Explores a scenario, and returns whether it passed. */
+function run(scenario: Scenario) {
   const startedAt = Date.now();
   say(JSON.stringify(scenario));
   const report = explore(scenario, {
@@ -74,19 +75,19 @@ function run(scenario) {
   return report.complete && missed.length === 0;
 }
 
-/** @param {string} name @param {string} text */
-function parseCount(name, text) {
+function parseCount(name: string, text: string) {
   if (!/^\d+$/u.test(text)) throw new Error(`--${name} must be a non-negative integer, got "${text}"`);
   return Number(text);
 }
 
-/** @param {string} line */
-function say(line) {
+function say(line: string) {
   process.stdout.write(`${line}\n`);
 }
 
-/** @param {Report} report @param {number} startedAt */
-function print({ depth, states, transitions, nodeStates, messages, replays, committing }, startedAt) {
+function print(
+  { depth, states, transitions, nodeStates, messages, replays, committing }: Report,
+  startedAt: number,
+) {
   const seconds = (Date.now() - startedAt) / 1_000;
   say(
     `depth ${depth}  states ${states}  (committing ${committing})  transitions ${transitions}  node states ${nodeStates}  ` +

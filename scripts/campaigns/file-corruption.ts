@@ -1,6 +1,6 @@
 /**
  * Corrupts random files of real nodes, one at a time, including LevelDB's MANIFEST and CURRENT. It flips
- * bits, and truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-corruption.mjs
+ * bits, and truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-corruption.ts
  * --times 400`
  *
  * One node was stopped, and one was killed under load. When the directory is opened again, it must have the
@@ -12,8 +12,8 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
-import { corruptFiles } from './support/file-corruption.mjs';
-import { withTwoDirectories } from './support/two-directories.mjs';
+import { corruptFiles } from './support/file-corruption.ts';
+import { withTwoDirectories } from './support/two-directories.ts';
 
 const { values } = parseArgs({
   options: {

@@ -12,12 +12,11 @@
  */
 import { parseArgs } from 'node:util';
 
-import { MUTANTS } from '../../test/simulator/mutants/mutants.mjs';
-import { lineOf, MutationRunner, summaryOf } from '../../test/simulator/mutation/mutation-runner.mjs';
-import { Build } from '../../test/support/edited-build.mjs';
-import { numberOf } from '../../test/support/number-of.mjs';
-
-/** @typedef {import('../../test/simulator/mutation/mutation-runner.mjs').Result} Result */
+import { MUTANTS } from '../../test/simulator/mutants/mutants.ts';
+import type { Result } from '../../test/simulator/mutation/mutation-runner.ts';
+import { lineOf, MutationRunner, summaryOf } from '../../test/simulator/mutation/mutation-runner.ts';
+import { Build } from '../../test/support/edited-build.ts';
+import { numberOf } from '../../test/support/number-of.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -38,8 +37,7 @@ const mutants = MUTANTS.filter(
 const baseline = await Build.baseline();
 const runner = new MutationRunner(baseline.entry);
 const waiting = [...mutants];
-/** @type {Result[]} */
-const results = [];
+const results: Result[] = [];
 try {
   await Promise.all(Array.from({ length: numberOf('--jobs', values.jobs) }, work));
 } finally {
@@ -52,10 +50,9 @@ process.exitCode = results.some(({ type }) => type === 'missed') ? 1 : 0;
 async function work() {
   for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
     const detector = values.detector === undefined ? mutant.detector : JSON.parse(values.detector);
-    /** @type {Result} */
-    const result = await runner
+    const result: Result = await runner
       .testMutant({ ...mutant, detector }, budget)
-      .catch((/** @type {Error} */ error) => ({ type: 'missed', why: error.message }));
+      .catch((error: Error) => ({ type: 'missed', why: error.message }));
     results.push(result);
     process.stdout.write(`${lineOf(mutant.name, result)}\n`);
   }

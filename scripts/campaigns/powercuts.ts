@@ -1,8 +1,8 @@
 /**
- * Checks that a power cut loses no acknowledged write: `node scripts/campaigns/powercuts.mjs --cuts 50`
+ * Checks that a power cut loses no acknowledged write: `node scripts/campaigns/powercuts.ts --cuts 50`
  *
  * A cluster of real processes writes under load. At random moments, all its disks are copied in the state
- * that a power cut of all machines would leave (test/faults/powercuts/disks.mjs), and nodes are started from
+ * that a power cut of all machines would leave (test/faults/powercuts/disks.ts), and nodes are started from
  * the copies. Every write that was acknowledged before must exist with its revision and value, and the nodes
  * must have the same state. Then the original cluster continues.
  *
@@ -18,12 +18,11 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
-import { MachineRoom } from '../../test/faults/powercuts/disks.mjs';
-import { PowerCutsUnsupported, provideDiskTools } from '../../test/faults/powercuts/missing.mjs';
-import { runPowerCuts } from '../../test/faults/powercuts/run-power-cuts.mjs';
-import { numberOf } from '../../test/support/number-of.mjs';
-
-/** @typedef {import('../../test/faults/powercuts/run-power-cuts.mjs').Verdict} Verdict */
+import { MachineRoom } from '../../test/faults/powercuts/disks.ts';
+import { PowerCutsUnsupported, provideDiskTools } from '../../test/faults/powercuts/missing.ts';
+import type { Verdict } from '../../test/faults/powercuts/run-power-cuts.ts';
+import { runPowerCuts } from '../../test/faults/powercuts/run-power-cuts.ts';
+import { numberOf } from '../../test/support/number-of.ts';
 
 const COMPLAINTS_SHOWN = 3;
 
@@ -60,8 +59,8 @@ try {
   process.exitCode = 1;
 }
 
-/** @param {MachineRoom} room @returns {Promise<number>} the exit code */
-async function play(room) {
+/** @returns the exit code */
+async function play(room: MachineRoom): Promise<number> {
   const total = { acknowledged: 0, lost: 0, cutsWithLosses: 0 };
   await runPowerCuts(room, plan, (verdict) => {
     print(lineOf(verdict));
@@ -73,14 +72,12 @@ async function play(room) {
   return total.cutsWithLosses > 0 === plan.noFsync ? 0 : 1;
 }
 
-/** @param {Verdict} verdict */
-function lineOf({ cut, afterMs, againAfterMs, acknowledged, lost, complaints }) {
+function lineOf({ cut, afterMs, againAfterMs, acknowledged, lost, complaints }: Verdict) {
   const again = againAfterMs === null ? '' : `, and again ${againAfterMs} ms after the nodes were started`;
   const shown = complaints.slice(0, COMPLAINTS_SHOWN).map((complaint) => `\n    ✗ ${complaint}`);
   return `  cut ${cut}, ${afterMs} ms under load${again}: ${lost} of ${acknowledged} acknowledged writes lost${shown.join('')}`;
 }
 
-/** @param {string} line */
-function print(line) {
+function print(line: string) {
   process.stdout.write(`${line}\n`);
 }

@@ -26,13 +26,12 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { withEngine } from '../../test/support/engine/engine.mjs';
-import { EngineMissing } from '../../test/support/engine/missing.mjs';
-import { numberOf } from '../../test/support/number-of.mjs';
-import { runOrdinaryUse } from './support/ordinary-use.mjs';
-import { reportOf, tableOf } from './support/soak-report.mjs';
-
-/** @typedef {import('./support/soak-report.mjs').SoakResult} SoakResult */
+import { withEngine } from '../../test/support/engine/engine.ts';
+import { EngineMissing } from '../../test/support/engine/missing.ts';
+import { numberOf } from '../../test/support/number-of.ts';
+import { runOrdinaryUse } from './support/ordinary-use.ts';
+import type { SoakResult } from './support/soak-report.ts';
+import { reportOf, tableOf } from './support/soak-report.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { values } = parseArgs({
@@ -71,8 +70,7 @@ async function ordinaryUse() {
   });
 }
 
-/** @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
-async function soak(env) {
+async function soak(env: Readonly<Record<string, string>>): Promise<number> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-soak-'));
   const lanes = values.replay === undefined ? numberOf('--clusters', values.clusters) : 1;
   const firstSeed = numberOf('a seed', values.replay ?? values.seed ?? `${randomInt(2 ** 31)}`);
@@ -108,8 +106,7 @@ async function soak(env) {
   }
 }
 
-/** @param {Readonly<Record<string, string>>} env @param {object} lane @returns {Promise<number>} */
-function runLane(env, lane) {
+function runLane(env: Readonly<Record<string, string>>, lane: object): Promise<number> {
   return new Promise((resolve, reject) => {
     const vitest = path.join(root, 'node_modules', '.bin', 'vitest');
     const child = spawn(vitest, ['run', '--project', 'soak'], {
@@ -122,8 +119,7 @@ function runLane(env, lane) {
   });
 }
 
-/** @param {string} dir @returns {Promise<readonly SoakResult[]>} */
-async function accountsIn(dir) {
+async function accountsIn(dir: string): Promise<readonly SoakResult[]> {
   const files = await readdir(dir);
   const texts = await Promise.all(files.map((file) => readFile(path.join(dir, file), 'utf8')));
   return texts.flatMap((text) => text.trim().split('\n')).map((line) => JSON.parse(line));

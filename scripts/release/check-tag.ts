@@ -1,15 +1,15 @@
 /**
  * The first step of the release workflow:
- * `node scripts/release/check-tag.mjs OWNER/quorate vX.Y.Z [NPM_OPTION…]`
+ * `node scripts/release/check-tag.ts OWNER/quorate vX.Y.Z [NPM_OPTION…]`
  *
  * Fails unless this commit was prepared for that repository and tag, and the names on npm are ours. Every
  * published file tells people to install those names. Prints the outputs for the later jobs.
  */
 import { readFileSync } from 'node:fs';
 
-import { newestEntryOf, registryOf, releaseOf } from '../../test/support/versions/release-edits.mjs';
-import { exitWithError } from './exit-with-error.mjs';
-import { requireOwnNames } from './package-names.mjs';
+import { newestEntryOf, registryOf, releaseOf } from '../../test/support/versions/release-edits.ts';
+import { exitWithError } from './exit-with-error.ts';
+import { requireOwnNames } from './package-names.ts';
 
 const [repository = '', tag = '', ...npmOptions] = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));

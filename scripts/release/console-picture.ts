@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
 
-import { findProgram } from '../../test/support/engine/system-packages.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 /** The time that a reader takes for one step. */

@@ -1,5 +1,5 @@
 /**
- * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages
+ * The step of release.ts that runs in its built clone. Writes both packages, their lists of packages
  * (CycloneDX), the server archive and the chart to a directory, and uses each as a user would. Temporary
  * files go beside that directory.
  */
@@ -8,18 +8,18 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { ensureBaseImage, imageId } from '../../test/support/engine/base-image.mjs';
-import { LABEL } from '../../test/support/engine/cleanup.mjs';
-import { attempt, run } from '../../test/support/engine/command.mjs';
-import { withEngine } from '../../test/support/engine/engine.mjs';
-import { findProgram } from '../../test/support/engine/system-packages.mjs';
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.mjs';
-import { HELM, provideFromConda } from '../../test/support/programs/conda-programs.mjs';
-import { builtLevel } from '../../test/support/versions/format-tables.mjs';
-import { recordedVersions, unpack } from '../../test/support/versions/recordings.mjs';
+import { ensureBaseImage, imageId } from '../../test/support/engine/base-image.ts';
+import { LABEL } from '../../test/support/engine/cleanup.ts';
+import { attempt, run } from '../../test/support/engine/command.ts';
+import { withEngine } from '../../test/support/engine/engine.ts';
+import { findProgram } from '../../test/support/engine/system-packages.ts';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.ts';
+import { HELM, provideFromConda } from '../../test/support/programs/conda-programs.ts';
+import { builtLevel } from '../../test/support/versions/format-tables.ts';
+import { recordedVersions, unpack } from '../../test/support/versions/recordings.ts';
 
-/** @typedef {Readonly<Record<string, string>>} Env */
+export type Env = Readonly<Record<string, string>>;
 
 const QUIET_INSTALL = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
 
@@ -29,11 +29,11 @@ const { version } = JSON.parse(await readFile('package.json', 'utf8'));
 
 assert(
   recordedVersions().includes(await builtLevel()),
-  'this feature level has no recording: run scripts/release/record-version.mjs',
+  'this feature level has no recording: run scripts/release/record-version.ts',
 );
 await run('npm', ['pack', '--ignore-scripts', '--pack-destination', files]);
-await run(process.execPath, ['scripts/build/pack-client.mjs', files]);
-await run(process.execPath, ['scripts/build/pack-server.mjs', files]);
+await run(process.execPath, ['scripts/build/pack-client.ts', files]);
+await run(process.execPath, ['scripts/build/pack-server.ts', files]);
 await writeFile(fileOf('quorate-kv', 'cdx.json'), await listOfPackages('.'));
 await writeFile(fileOf(CLIENT.name, 'cdx.json'), await listOfPackages('.', CLIENT));
 const server = path.join(await unpack(fileOf('quorate-server', 'tar.gz'), scratch), `quorate-${version}`);
@@ -41,8 +41,7 @@ await makeChart();
 await tryPackages();
 await withEngine(async (env) => await tryImage(await makeImage(env), env));
 
-/** @param {string} name @param {string} extension */
-function fileOf(name, extension) {
+function fileOf(name: string, extension: string) {
   return path.join(files, `${name}-${version}.${extension}`);
 }
 
@@ -56,8 +55,8 @@ async function makeChart() {
   process.stdout.write('tried the chart: it renders\n');
 }
 
-/** Installs a package in an empty project, and returns its directory. @param {string} name */
-async function install(name) {
+/** Installs a package in an empty project, and returns its directory. */
+async function install(name: string) {
   const cwd = path.join(scratch, `with-${name}`);
   await mkdir(cwd);
   await writeFile(path.join(cwd, 'package.json'), '{}');
@@ -86,8 +85,8 @@ async function tryPackages() {
   }
 }
 
-/** Builds the image from the archive, as the release workflow does, and returns its tag. @param {Env} env */
-async function makeImage(env) {
+/** Builds the image from the archive, as the release workflow does, and returns its tag. */
+async function makeImage(env: Env) {
   const tag = `quorate-release-check:${version}`;
   const base = `BASE_IMAGE=${await chooseBase(env)}`;
   const options = ['--network', 'none', '--file', 'cluster/Dockerfile', '--build-arg', base];
@@ -95,8 +94,7 @@ async function makeImage(env) {
   return tag;
 }
 
-/** @param {Env} env */
-async function chooseBase(env) {
+async function chooseBase(env: Env) {
   const [, base = ''] = /^ARG BASE_IMAGE=(.+)$/mu.exec(await readFile('cluster/Dockerfile', 'utf8')) ?? [];
   await attempt('docker', ['pull', base], { env });
   if ((await imageId(base, env)) !== null) return base;
@@ -105,13 +103,10 @@ async function chooseBase(env) {
   return local;
 }
 
-/** @param {string} tag @param {Env} env */
-async function tryImage(tag, env) {
+async function tryImage(tag: string, env: Env) {
   const name = `quorate-release-${randomUUID()}`;
-  /** @param {string[]} args */
-  const docker = async (...args) => (await run('docker', args, { env })).trim();
-  /** @param {string[]} args */
-  const quorate = (...args) =>
+  const docker = async (...args: string[]) => (await run('docker', args, { env })).trim();
+  const quorate = (...args: string[]) =>
     docker('exec', name, 'node', '/usr/local/bin/quorate', ...args, '--timeout', '30s');
   try {
     const options = ['--detach', '--name', name, '--label', `${LABEL}=${name}`, '--network', 'none'];

@@ -1,5 +1,5 @@
 /**
- * Runs npm with other versions of Node.js: `node scripts/release/node-versions.mjs [VERSION…] [-- ARG…]`
+ * Runs npm with other versions of Node.js: `node scripts/release/node-versions.ts [VERSION…] [-- ARG…]`
  *
  * By default it runs `npm test -- --strict` with 22, 24 and 26, one after the other. `24 -- run release`
  * makes a release with
@@ -8,7 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 
-import { provideNode } from '../../test/support/programs/conda-programs.mjs';
+import { provideNode } from '../../test/support/programs/conda-programs.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 

@@ -1,20 +1,18 @@
 /** Finds out whether the names of the packages belong to this repository on npm (CONTRIBUTING.md#one-time-setup). */
-import { CommandFailed, run } from '../../test/support/engine/command.mjs';
+import { CommandFailed, run } from '../../test/support/engine/command.ts';
 
 /** In the order of publication. */
 export const PACKAGE_NAMES = ['quorate-kv-client', 'quorate-kv'];
 
-/** @param {string} owner */
-export function repositoryUrlOf(owner) {
+export function repositoryUrlOf(owner: string) {
   return `git+https://github.com/${owner}/quorate.git`;
 }
 
 /**
  * Returns the names that the registry does not have. Throws if a package names another repository or none, or
  * if the registry cannot be asked.
- * @param {string} owner @param {readonly string[]} npmOptions
  */
-export async function findFreeNames(owner, npmOptions) {
+export async function findFreeNames(owner: string, npmOptions: readonly string[]) {
   const ownUrl = repositoryUrlOf(owner);
   const free = [];
   for (const name of PACKAGE_NAMES) {
@@ -30,11 +28,8 @@ export async function findFreeNames(owner, npmOptions) {
   return free;
 }
 
-/**
- * Throws unless every package exists and names this repository.
- * @param {string} owner @param {readonly string[]} npmOptions
- */
-export async function requireOwnNames(owner, npmOptions) {
+/** Throws unless every package exists and names this repository. */
+export async function requireOwnNames(owner: string, npmOptions: readonly string[]) {
   const free = await findFreeNames(owner, npmOptions);
   if (free.length === 0) return;
   throw new Error(
@@ -44,9 +39,8 @@ export async function requireOwnNames(owner, npmOptions) {
 
 /**
  * Returns the repository of a package's latest version: empty if it names none, and null if there is no package.
- * @param {string} name @param {readonly string[]} npmOptions
  */
-async function publishedRepositoryOf(name, npmOptions) {
+async function publishedRepositoryOf(name: string, npmOptions: readonly string[]) {
   try {
     return (await run('npm', ['view', name, 'repository.url', '--loglevel', 'error', ...npmOptions])).trim();
   } catch (error) {

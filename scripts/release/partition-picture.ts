@@ -1,13 +1,13 @@
 /**
  * Captures docs/images/partition.png: runs `npm run demo:partition` on a pseudo-terminal, and renders its
- * output with the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.mjs node THIS_FILE`
+ * output with the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.ts node THIS_FILE`
  * provides it.
  */
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 
-import { run } from '../../test/support/engine/command.mjs';
-import { findProgram } from '../../test/support/engine/system-packages.mjs';
+import { run } from '../../test/support/engine/command.ts';
+import { findProgram } from '../../test/support/engine/system-packages.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 /** A terminal theme. Each class is named after its ANSI code. */

@@ -5,9 +5,9 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-import { linesOf, run } from '../../test/support/engine/command.mjs';
-import { newestEntryOf, releasedFiles } from '../../test/support/versions/release-edits.mjs';
-import { exitWithError } from './exit-with-error.mjs';
+import { linesOf, run } from '../../test/support/engine/command.ts';
+import { newestEntryOf, releasedFiles } from '../../test/support/versions/release-edits.ts';
+import { exitWithError } from './exit-with-error.ts';
 
 const USAGE =
   'usage: npm run release:prepare -- OWNER    the user or organization in github.com/OWNER/quorate';
@@ -21,8 +21,7 @@ try {
   exitWithError(error);
 }
 
-/** @param {string} owner */
-async function prepare(owner) {
+async function prepare(owner: string) {
   if ((await git('status', '--porcelain')) !== '') {
     throw new Error('there are uncommitted changes; commit them first');
   }
@@ -57,7 +56,6 @@ After the one-time setup in CONTRIBUTING.md#releases, this publishes ${version} 
 `);
 }
 
-/** @param {string[]} args */
-async function git(...args) {
+async function git(...args: string[]) {
   return await run('git', args);
 }

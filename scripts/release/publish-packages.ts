@@ -1,5 +1,5 @@
 /**
- * Publishes both packages of `release/`: `node scripts/release/publish-packages.mjs [NPM_OPTION…]`
+ * Publishes both packages of `release/`: `node scripts/release/publish-packages.ts [NPM_OPTION…]`
  *
  * npm accepts each version only once. So that a failed job can be repeated, this skips a package that the
  * registry already has with the same bytes.
@@ -8,10 +8,10 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 
-import { attempt } from '../../test/support/engine/command.mjs';
-import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.mjs';
-import { exitWithError } from './exit-with-error.mjs';
-import { PACKAGE_NAMES, requireOwnNames } from './package-names.mjs';
+import { attempt } from '../../test/support/engine/command.ts';
+import { NO_OWNER, releaseOf } from '../../test/support/versions/release-edits.ts';
+import { exitWithError } from './exit-with-error.ts';
+import { PACKAGE_NAMES, requireOwnNames } from './package-names.ts';
 
 const options = process.argv.slice(2);
 const { owner, version } = releaseOf(readFileSync('package.json', 'utf8'));

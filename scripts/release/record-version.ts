@@ -1,5 +1,5 @@
 /**
- * Records the data of this version for the tests of later ones: `node scripts/release/record-version.mjs`
+ * Records the data of this version for the tests of later ones: `node scripts/release/record-version.ts`
  *
  * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package.
  * Rejects a level that is recorded or released already.
@@ -11,12 +11,12 @@ import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connect } from 'quorate-kv';
 
-import { run } from '../../test/support/engine/command.mjs';
-import { Cluster } from '../../test/support/harness/cluster.mjs';
-import { waitFor } from '../../test/support/harness/wait-for.mjs';
-import { contentsOf } from '../../test/support/store-contents.mjs';
-import { builtLevel, formatTables } from '../../test/support/versions/format-tables.mjs';
-import { CHECKSUMS_FILE, checksumsOf, RECORDINGS } from '../../test/support/versions/recordings.mjs';
+import { run } from '../../test/support/engine/command.ts';
+import { Cluster } from '../../test/support/harness/cluster.ts';
+import { waitFor } from '../../test/support/harness/wait-for.ts';
+import { contentsOf } from '../../test/support/store-contents.ts';
+import { builtLevel, formatTables } from '../../test/support/versions/format-tables.ts';
+import { CHECKSUMS_FILE, checksumsOf, RECORDINGS } from '../../test/support/versions/recordings.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const MAIN = path.join(ROOT, 'dist/bin/quorate.js');
@@ -48,9 +48,8 @@ try {
   await cluster.dispose();
 }
 
-/** @param {string} dir */
-async function record(dir) {
-  const at = (/** @type {string} */ name) => path.join(dir, name);
+async function record(dir: string) {
+  const at = (name: string) => path.join(dir, name);
   const n1 = cluster.node('n1');
   await mkdir(dir);
   const db = await connect(cluster.endpoints);
@@ -66,11 +65,8 @@ async function record(dir) {
   await writeFile(at(CHECKSUMS_FILE), await checksumsOf(dir));
 }
 
-/**
- * Returns the directory of an archive whose log has the writes of `work`.
- * @param {() => Promise<void>} work
- */
-async function archiveWhile(work) {
+/** Returns the directory of an archive whose log has the writes of `work`. */
+async function archiveWhile(work: () => Promise<void>) {
   const dir = path.join(cluster.backend.dir, 'archive');
   await mkdir(dir);
   const args = ['snapshot', 'save', dir, '--every', '1h', '--log', '--endpoints', cluster.endpoints];
@@ -87,8 +83,7 @@ async function archiveWhile(work) {
   return dir;
 }
 
-/** @param {string} dir @param {string} file */
-async function pack(dir, file) {
+async function pack(dir: string, file: string) {
   const plain = ['--owner=0', '--group=0', '--numeric-owner', ...UNNEEDED.map((name) => `--exclude=${name}`)];
   await run('tar', ['-czf', file, ...plain, '-C', dir, '.']);
 }
@@ -106,11 +101,8 @@ async function addUser() {
   }
 }
 
-/**
- * Uses every kind of operation, so that the log and the state contain each of them.
- * @param {Awaited<ReturnType<typeof connect>>} db
- */
-async function fill(db) {
+/** Uses every kind of operation, so that the log and the state contain each of them. */
+async function fill(db: Awaited<ReturnType<typeof connect>>) {
   await db.put('text', 'first');
   await db.put('text', 'second', { ifVersion: 1 });
   await db.put('bytes', Uint8Array.of(0, 255, 10));
@@ -143,12 +135,10 @@ async function fill(db) {
   await db.txn({ do: [{ put: 'both', value: '1' }, { delete: 'bytes' }] });
 }
 
-/** @param {string[]} args */
-async function quorate(...args) {
+async function quorate(...args: string[]) {
   await run(process.execPath, [MAIN, ...args]);
 }
 
-/** @param {string} file @param {unknown} value */
-async function write(file, value) {
+async function write(file: string, value: unknown) {
   await writeFile(file, `${JSON.stringify(value, null, 2)}\n`);
 }

@@ -9,9 +9,9 @@ import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { run } from '../../test/support/engine/command.mjs';
-import { checksumsOf } from '../../test/support/versions/recordings.mjs';
-import { releaseOf } from '../../test/support/versions/release-edits.mjs';
+import { run } from '../../test/support/engine/command.ts';
+import { checksumsOf } from '../../test/support/versions/recordings.ts';
+import { releaseOf } from '../../test/support/versions/release-edits.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const RELEASE = path.join(ROOT, 'release');
@@ -28,8 +28,7 @@ try {
   await rm(scratch, { recursive: true, force: true });
 }
 
-/** @param {string} clone @param {string} files */
-async function release(clone, files) {
+async function release(clone: string, files: string) {
   if (process.argv.length > 2) {
     throw new Error('this command takes no arguments; the version is in package.json');
   }
@@ -42,7 +41,7 @@ async function release(clone, files) {
   await show(clone, 'npm', 'ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   await show(clone, 'npm', 'run', 'build');
   await show(clone, 'npx', 'vitest', 'run', 'test/process/upgrade/recorded.test.ts');
-  await show(clone, process.execPath, 'scripts/release/make-files.mjs', files);
+  await show(clone, process.execPath, 'scripts/release/make-files.ts', files);
   const sums = await checksumsOf(files);
   await writeFile(path.join(files, 'SHA256SUMS'), sums);
   await cp(files, RELEASE, { recursive: true });
@@ -50,15 +49,13 @@ async function release(clone, files) {
   process.stdout.write(`\n${sums}\n${await describeResult(clone)}\n`);
 }
 
-/** @param {string} clone */
-async function describeResult(clone) {
+async function describeResult(clone: string) {
   const { version } = releaseOf(await readFile(path.join(clone, 'package.json'), 'utf8'));
   const commit = (await run('git', ['rev-parse', '--short', 'HEAD'], { cwd: clone })).trim();
   return `release/ has version ${version} of commit ${commit}. Nothing is published: see CONTRIBUTING.md#releases.`;
 }
 
-/** @param {string} cwd @param {string} program @param {string[]} args */
-async function show(cwd, program, ...args) {
+async function show(cwd: string, program: string, ...args: string[]) {
   const [code] = await once(spawn(program, args, { cwd, stdio: 'inherit' }), 'exit');
   if (code !== 0) throw new Error(`${[program, ...args].join(' ')} failed`);
 }

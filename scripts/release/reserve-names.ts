@@ -7,9 +7,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { checkOwner } from '../../test/support/versions/release-edits.mjs';
-import { exitWithError } from './exit-with-error.mjs';
-import { findFreeNames, PACKAGE_NAMES, repositoryUrlOf } from './package-names.mjs';
+import { checkOwner } from '../../test/support/versions/release-edits.ts';
+import { exitWithError } from './exit-with-error.ts';
+import { findFreeNames, PACKAGE_NAMES, repositoryUrlOf } from './package-names.ts';
 
 /**
  * On the first day of a release, pnpm and Yarn fall back to an older version. Yarn skips a prerelease. pnpm does
@@ -20,7 +20,7 @@ const PLACEHOLDER_VERSION = '0.0.0-reserved';
 const [owner = '', ...npmOptions] = process.argv.slice(2);
 try {
   if (owner === '' || owner.startsWith('-')) {
-    throw new Error('usage: node scripts/release/reserve-names.mjs OWNER [NPM_OPTION…]');
+    throw new Error('usage: node scripts/release/reserve-names.ts OWNER [NPM_OPTION…]');
   }
   checkOwner(owner);
   const free = await findFreeNames(owner, npmOptions);
@@ -32,8 +32,7 @@ try {
   exitWithError(error);
 }
 
-/** @param {string} name */
-function publishPlaceholder(name) {
+function publishPlaceholder(name: string) {
   const manifest = {
     name,
     version: PLACEHOLDER_VERSION,

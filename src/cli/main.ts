@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * Loads the smallest of three programs that has the command. Loading code is most of the CPU time of a short
- * command. scripts/build/bundle.mjs says how each program is bundled.
+ * command. scripts/build/bundle.ts says how each program is bundled.
  */
 import { DATA_COMMAND_NAMES } from './data/names.ts';
 

@@ -7,9 +7,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { startContainerCluster } from '../../src/testing/index.ts';
-import { attempt, linesOf, run } from '../support/engine/command.mjs';
+import { attempt, linesOf, run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { installPackage } from '../support/installed-package.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 

@@ -5,8 +5,8 @@
 import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
-import type { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import type { Cluster } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { type Bound, testOverTrials } from '../support/trials/trials.ts';
 import { type Containers, startCluster } from './support/cluster.ts';

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { BURST_BYTES } from '../../src/testing/containers/packet-filter.ts';
 import type { FaultNode, Proof } from '../support/faults/faultable-cluster.ts';
 import { link } from '../support/faults/faultable-cluster.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
 import { report } from '../support/report.ts';
 import { Containers } from './support/cluster.ts';
 

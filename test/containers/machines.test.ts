@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import type { FaultNode, NodeProof } from '../support/faults/faultable-cluster.ts';
-import type { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import type { Cluster } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import type { Containers } from './support/cluster.ts';
 import { startCluster } from './support/cluster.ts';
 

@@ -7,11 +7,11 @@ import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { editsOf } from '../simulator/mutants/mutant.mjs';
-import { MUTANTS } from '../simulator/mutants/mutants.mjs';
-import { Build } from '../support/edited-build.mjs';
-import { run } from '../support/engine/command.mjs';
-import { freePorts } from '../support/harness/free-ports.mjs';
+import { editsOf } from '../simulator/mutants/mutant.ts';
+import { MUTANTS } from '../simulator/mutants/mutants.ts';
+import { Build } from '../support/edited-build.ts';
+import { run } from '../support/engine/command.ts';
+import { freePorts } from '../support/harness/free-ports.ts';
 import { report } from '../support/report.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 

@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 
 import { quorate } from '../process/cli/cli-process.ts';
-import { endpointsOf } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { endpointsOf } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { startCluster } from './support/cluster.ts';

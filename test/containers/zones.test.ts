@@ -7,8 +7,8 @@
 import { expect, test } from 'vitest';
 
 import { quorate } from '../process/cli/cli-process.ts';
-import { type Cluster, endpointsOf } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { type Cluster, endpointsOf } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';

@@ -12,11 +12,11 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { parseStatus } from '../../src/admin/status.ts';
 import { connect } from '../../src/client/index.ts';
-import { LABEL } from '../support/engine/cleanup.mjs';
-import { linesOf, run } from '../support/engine/command.mjs';
-import { findProgram } from '../support/engine/system-packages.mjs';
-import { freePorts } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { LABEL } from '../support/engine/cleanup.ts';
+import { linesOf, run } from '../support/engine/command.ts';
+import { findProgram } from '../support/engine/system-packages.ts';
+import { freePorts } from '../support/harness/free-ports.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 import { importNpmImage } from './support/npm-image.ts';
 

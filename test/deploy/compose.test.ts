@@ -10,10 +10,10 @@ import path from 'node:path';
 import { expect, onTestFailed, test } from 'vitest';
 
 import { codeBelow } from '../process/cli/operations/page.ts';
-import { linesOf, run } from '../support/engine/command.mjs';
+import { linesOf, run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
-import { findProgram } from '../support/engine/system-packages.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { findProgram } from '../support/engine/system-packages.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { readText } from '../tidy/repository.ts';
 
 test('the compose file starts three healthy nodes with TLS, each of which has only its own key', async () => {

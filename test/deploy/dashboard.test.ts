@@ -16,9 +16,9 @@ import {
   NO_SPONTANEOUS_ELECTION,
   startCluster,
 } from '../support/cluster.ts';
-import { run } from '../support/engine/command.mjs';
+import { run } from '../support/engine/command.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { type Dashboard, openDashboard, type PanelValues, queryOf } from './support/dashboard.ts';
 
 const PATIENCE = { timeout: 30_000, interval: 250 };

@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 
 import { RunningCommand } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
-import { MAIN } from '../support/harness/local-node.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { MAIN } from '../support/harness/local-node.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));
 

@@ -12,7 +12,7 @@ import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
 import { link } from '../support/faults/faultable-cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { firingAlerts, readMetrics } from './support/repeated-minute.ts';
 

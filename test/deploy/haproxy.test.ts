@@ -11,9 +11,9 @@ import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
-import { Build } from '../support/edited-build.mjs';
-import { freePorts } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { Build } from '../support/edited-build.ts';
+import { freePorts } from '../support/harness/free-ports.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { readText } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 

@@ -4,9 +4,9 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 
-import { run } from '../support/engine/command.mjs';
+import { run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 test.each([
   ['the default', [], ['--standalone']],

@@ -7,10 +7,10 @@ import { randomBytes } from 'node:crypto';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { linesOf, run } from '../support/engine/command.mjs';
+import { linesOf, run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
-import { freePorts } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { freePorts } from '../support/harness/free-ports.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { readText } from '../tidy/repository.ts';
 
 const [, IMAGE = ''] = /^ARG IMAGE_NAME=(.+)$/mu.exec(readText('cluster/Dockerfile')) ?? [];

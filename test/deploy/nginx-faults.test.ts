@@ -15,7 +15,7 @@ import { quorate } from '../process/cli/cli-process.ts';
 import { openBrowser, TOLERATES_ONE, waitForText } from '../process/console/browser.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { type Nginx, startNginx } from './support/nginx.ts';
 
 const PASS = 'proxy_pass http://nodes;';

@@ -11,9 +11,9 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 
 import { codeBelow } from '../process/cli/operations/page.ts';
-import { linesOf } from '../support/engine/command.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { OBJECT_STORAGE, provideFromConda } from '../support/programs/conda-programs.mjs';
+import { linesOf } from '../support/engine/command.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
+import { OBJECT_STORAGE, provideFromConda } from '../support/programs/conda-programs.ts';
 import { createBucketScript, createKeyScript } from '../support/programs/object-storage.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 

@@ -10,8 +10,8 @@ import { Programs } from '../../examples/postgres-failover/programs.mjs';
 import { Server } from '../../examples/postgres-failover/server.mjs';
 import { etcdctl } from '../etcd/support/etcdctl.ts';
 import { startCluster } from '../support/cluster.ts';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { freeAddresses } from '../support/harness/free-ports.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const LEADER_KEY = { key: btoa('/service/demo/leader') };
 

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { RunningCommand } from '../process/cli/cli-process.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
 

@@ -7,9 +7,9 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { attempt, run } from '../support/engine/command.mjs';
+import { attempt, run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { readText } from '../tidy/repository.ts';
 
 const PUT = "require('quorate-kv').connect().then((db) => db.put('by', 'job').then(() => db.close()))";

@@ -6,7 +6,7 @@
  */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
 const HOST = '10.0.0.1';

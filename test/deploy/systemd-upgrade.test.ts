@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 
 import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../src/wire/versions.ts';
 import { codeBelow, NEW_VERSION as NEW, OLD_VERSION as OLD } from '../process/cli/operations/page.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
 const PAGES = ['install', 'upgrades'].map((name) => `docs/operate/${name}.md`);

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 
 import { EXIT } from '../../src/cli/terminal/exit-codes.ts';
 import { blocksOf, codeBelow } from '../process/cli/operations/page.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
 const PAGES = ['docs/operate/security.md', 'docs/operate/disaster-recovery.md', 'cluster/systemd/README.md'];

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { Permission } from '../../src/etcd/schema/auth.ts';
 import * as rpc from '../support/etcd/methods.ts';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { Comparison } from './support/comparison.ts';
 import { bytes, keys, ops, put } from './support/requests.ts';
 import { type Sender, UserComparison } from './support/user-comparison.ts';

@@ -12,7 +12,7 @@ import { expect, test } from 'vitest';
 
 import { quorate } from '../process/cli/cli-process.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { RunningEtcdctl } from './support/etcdctl.ts';
 
 /** The groups of commands that the tests below run. */

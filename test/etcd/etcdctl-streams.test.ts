@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { etcdctl, RunningEtcdctl } from './support/etcdctl.ts';
 
 test('etcdctl watches, holds a lock, leads an election and keeps a lease', async () => {

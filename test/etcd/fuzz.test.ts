@@ -1,5 +1,5 @@
 /**
- * A short run of the differential fuzzer. `scripts/campaigns/etcd-fuzz.mjs` sets the variables for a long
+ * A short run of the differential fuzzer. `scripts/campaigns/etcd-fuzz.ts` sets the variables for a long
  * one.
  * @module-tag etcd
  */
@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/method-table.ts';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';
 import { Comparison } from './support/comparison.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { HEALTH_WATCH, PUT } from '../support/etcd/methods.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { put } from './support/requests.ts';
 
 test('a health watch reports quorum loss, recovery and shutdown, but no writes', {

@@ -9,8 +9,8 @@ import { connect as connectTcp } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
-import { withPrefix } from '../support/etcd/grpc-frames.mjs';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { withPrefix } from '../support/etcd/grpc-frames.ts';
+import { Cluster } from '../support/harness/cluster.ts';
 import { SecuredNode, tokenOf } from './support/secured-node.ts';
 
 const MIB = 1024 * 1024;

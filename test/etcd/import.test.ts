@@ -12,9 +12,9 @@ import { expect, test } from 'vitest';
 
 import { type CommandResult, quorate, RunningCommand } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
-import { freePorts } from '../support/harness/free-ports.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { freePorts } from '../support/harness/free-ports.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 import { type Alterations, EtcdProxy, withLists } from './support/etcd-proxy.ts';
 import { etcdctl } from './support/etcdctl.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpc from '../support/etcd/methods.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const name = Buffer.from('job');
 const textOf = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { SecuredNode } from './support/secured-node.ts';
 
 const RULES = 'user client all\nuser ops all\n';

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { AUTHENTICATE, RANGE, STATUS, WATCH } from '../support/etcd/methods.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { EtcdClient } from './support/client.ts';
 import { keys } from './support/requests.ts';
 

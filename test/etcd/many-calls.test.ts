@@ -4,10 +4,10 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 import { EtcdConnection } from '../support/etcd/connection.ts';
-import { frame, withPrefix } from '../support/etcd/grpc-frames.mjs';
+import { frame, withPrefix } from '../support/etcd/grpc-frames.ts';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { bytes, keys, put } from './support/requests.ts';
 
 function connectTo({ nodes }: Cluster): EtcdConnection {

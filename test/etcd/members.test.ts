@@ -9,11 +9,11 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
-import { ProcessGroup } from '../support/harness/process-group.mjs';
-import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../support/programs/newest-etcd.mjs';
+import { freeAddresses } from '../support/harness/free-ports.ts';
+import { ProcessGroup } from '../support/harness/process-group.ts';
+import { SupervisedProcess } from '../support/harness/supervised-process.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
+import { etcdToCompareAccess, newestEtcdctl } from '../support/programs/newest-etcd.ts';
 
 interface Node {
   readonly id: string;

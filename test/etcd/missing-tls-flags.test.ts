@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { parseEndpoint } from '../../src/wire/names/endpoints.ts';
 import { quorate } from '../process/cli/cli-process.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 
 /** Its Base64 has no padding, and is the same in both alphabets. */

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpcs from '../support/etcd/methods.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { bytes } from './support/requests.ts';
 
 const REQUIRE_LEADER = { hasleader: 'true' };

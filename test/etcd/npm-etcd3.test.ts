@@ -3,7 +3,7 @@ import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { EtcdClient } from './support/client.ts';
 
 test('etcd3 gets every change once while leaders are killed', async () => {

@@ -6,8 +6,8 @@
 import { expect, test } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 
 const CHECKS = ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner', 'unknown', ''];

@@ -7,10 +7,10 @@ import { expect, test } from 'vitest';
 
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
-import { freeAddresses } from '../support/harness/free-ports.mjs';
-import { ProcessGroup } from '../support/harness/process-group.mjs';
-import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
+import { freeAddresses } from '../support/harness/free-ports.ts';
+import { ProcessGroup } from '../support/harness/process-group.ts';
+import { SupervisedProcess } from '../support/harness/supervised-process.ts';
 import { keys, put } from './support/requests.ts';
 
 test('through grpc-proxy every put succeeds, and a watch reports each', async () => {

@@ -23,7 +23,7 @@ import {
   TIME_TO_LIVE,
   TXN,
 } from '../support/etcd/methods.ts';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { Comparison } from './support/comparison.ts';
 import { bytes, compares, keys, ops, put } from './support/requests.ts';
 import { LAST_KEY } from './support/transcript.ts';

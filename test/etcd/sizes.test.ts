@@ -13,8 +13,8 @@ import type { RequestOp } from '../../src/etcd/schema/kv.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdConnection, Rejection } from '../support/etcd/connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from '../support/etcd/methods.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 import { keys, ops, put } from './support/requests.ts';
 

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import type { WatchResponse } from '../../src/etcd/schema/watch.ts';
 import * as rpc from '../support/etcd/methods.ts';
-import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.ts';
 import { Comparison, type Server } from './support/comparison.ts';
 import { openMessages } from './support/messages.ts';
 import { bytes, keys, ops, put } from './support/requests.ts';

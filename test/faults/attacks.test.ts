@@ -13,7 +13,7 @@ import {
   runAnonymously,
   runAttack,
   violationsOf,
-} from './attacks/attack.mjs';
+} from './attacks/attack.ts';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;

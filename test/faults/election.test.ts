@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { ElectionTrial } from '../support/trials/election-trial.mjs';
+import { ElectionTrial } from '../support/trials/election-trial.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 const TTL_MS = 1_000;

@@ -9,7 +9,7 @@ import type { ClientOperation } from '../simulator/linearizability/index.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { FollowedRange } from '../support/etcd/followed-range.ts';
 import { RecordedClient } from '../support/etcd/recorded-client.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { report } from '../support/report.ts';
 import { auditLogs, readStoredLog } from './scenarios/log-audit.ts';
 import { verifyHistory } from './scenarios/verdict.ts';

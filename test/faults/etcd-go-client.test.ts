@@ -12,8 +12,8 @@ import { beforeAll, expect, test } from 'vitest';
 
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
-import { buildGoProgram } from '../support/programs/go-programs.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
+import { buildGoProgram } from '../support/programs/go-programs.ts';
 import { report } from '../support/report.ts';
 
 /** As in etcd-go-client.go. */

@@ -15,7 +15,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../etcd/support/client.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
-import { buildGoProgram } from '../support/programs/go-programs.mjs';
+import { buildGoProgram } from '../support/programs/go-programs.ts';
 
 /** As in the two programs. It is two lifetimes of a token. */
 const LEASE_SECONDS = 40;

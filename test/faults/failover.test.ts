@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.mjs';
+import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The number of failovers in each trial. */

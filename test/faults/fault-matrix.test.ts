@@ -5,7 +5,7 @@
 
 import type { FaultName } from '../support/faults/faultable-cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
 import { ROWS } from './matrix/rows.ts';
 import { testScenario } from './scenarios/scenario-test.ts';
 

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { compileLibrary } from '../support/faults/compile-library.ts';
 import { type FileFault, TracedNode } from '../support/faults/file-faults.ts';
-import { ProcessGroup } from '../support/harness/process-group.mjs';
+import { ProcessGroup } from '../support/harness/process-group.ts';
 import { report } from '../support/report.ts';
 
 const TIMEOUT = { timeout: 1_800_000 };

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { link } from '../support/faults/faultable-cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
 
 const TEN_MEGABIT_BYTES = 1_250_000;
 

@@ -6,7 +6,7 @@ import { parseEndpoint } from '../../src/wire/names/endpoints.ts';
 import { type LocalNode, planCluster } from '../support/cluster.ts';
 import { Lane } from '../support/faults/lane.ts';
 import { LinkProxy } from '../support/faults/link-proxy.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { startZones } from '../support/zones.ts';

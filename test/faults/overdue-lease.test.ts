@@ -5,7 +5,7 @@ import { MAX_GRACE_MS } from '../../src/server/loop/leader/fleet-grace.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const WAIT_TIMEOUT_MS = 60_000;
 /** With this many leases, a grace period allows a delay of 18 s. */

@@ -10,7 +10,7 @@ import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 
 const PATIENT = { timeoutMs: 30_000 };
 

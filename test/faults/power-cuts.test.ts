@@ -7,12 +7,12 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { report } from '../support/report.ts';
-import { MachineRoom } from './powercuts/disks.mjs';
-import { type Plan, runPowerCuts, type Verdict } from './powercuts/run-power-cuts.mjs';
+import { MachineRoom } from './powercuts/disks.ts';
+import { type Plan, runPowerCuts, type Verdict } from './powercuts/run-power-cuts.ts';
 
-const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.ts', import.meta.url));
 /**
  * Three cuts after less than a second each. The second one is followed by another while the nodes restart.
  */

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { QuorateError } from '../../src/client/index.ts';
 import { startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { Cluster } from '../support/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.ts';
 import { report } from '../support/report.ts';
 import { testScenario } from './scenarios/scenario-test.ts';
 import { exactlyOnce } from './scenarios/sessions.ts';

@@ -10,8 +10,8 @@ import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
 import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
-import { endpointsOf } from '../support/harness/cluster.mjs';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { endpointsOf } from '../support/harness/cluster.ts';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { startZones } from '../support/zones.ts';
 
 const SLOW = { timeout: 180_000 };

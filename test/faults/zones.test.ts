@@ -10,7 +10,7 @@ import { expect } from 'vitest';
 
 import type { Db } from '../../src/client/index.ts';
 import type { LocalNode } from '../support/cluster.ts';
-import { waitFor } from '../support/harness/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';

@@ -10,14 +10,14 @@ import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { startDemo } from '../support/demo.ts';
-import { run } from '../support/engine/command.mjs';
+import { run } from '../support/engine/command.ts';
 import {
   examplesIn,
   type InstalledPackage,
   installBothPackages,
   installClient,
 } from '../support/installed-package.ts';
-import { CLIENT, listOfPackages } from '../support/list-of-packages.mjs';
+import { CLIENT, listOfPackages } from '../support/list-of-packages.ts';
 import { record } from '../tidy/manifest.ts';
 import { brokenLinksIn } from '../tidy/references.ts';
 import { paths, ROOT } from '../tidy/repository.ts';

@@ -6,7 +6,7 @@ import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { freePorts } from '../support/harness/free-ports.mjs';
+import { freePorts } from '../support/harness/free-ports.ts';
 import { type InstalledPackage, installPackage } from '../support/installed-package.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { startDemo } from '../support/demo.ts';
 import { examplesIn, type InstalledPackage, installPackage } from '../support/installed-package.ts';
-import { listOfPackages } from '../support/list-of-packages.mjs';
+import { listOfPackages } from '../support/list-of-packages.ts';
 import { record } from '../tidy/manifest.ts';
 import { brokenLinksIn } from '../tidy/references.ts';
 import { ROOT, readText } from '../tidy/repository.ts';

@@ -1,7 +1,7 @@
 /** Builds the current source once for all files of this project. */
 import type { TestProject } from 'vitest/node';
 
-import { Build } from '../support/edited-build.mjs';
+import { Build } from '../support/edited-build.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

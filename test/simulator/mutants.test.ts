@@ -1,8 +1,8 @@
 import { afterAll, expect, inject, test } from 'vitest';
 
-import type { Mutant } from './mutants/mutant.mjs';
-import { MUTANTS, mutantNamed } from './mutants/mutants.mjs';
-import { lineOf, MutationRunner, type Result, summaryOf } from './mutation/mutation-runner.mjs';
+import type { Mutant } from './mutants/mutant.ts';
+import { MUTANTS, mutantNamed } from './mutants/mutants.ts';
+import { lineOf, MutationRunner, type Result, summaryOf } from './mutation/mutation-runner.ts';
 
 /** `npm test` runs these. Nearly every seed finds them. */
 const QUICK = ['kv-conflict-takes-revision', 'raft-ack-before-fsync'].map(mutantNamed);

@@ -8,8 +8,8 @@ import { afterAll, expect, inject, test } from 'vitest';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from './index.ts';
 import { LIMIT_EVENTS } from './invariants/service/byte-limits.ts';
-import type { Held, Job, Options } from './mutation/run-seeds.mjs';
-import { SeedProcess, seedRange } from './mutation/run-seeds.mjs';
+import type { Held, Job, Options } from './mutation/run-seeds.ts';
+import { SeedProcess, seedRange } from './mutation/run-seeds.ts';
 import { REGRESSIONS } from './regressions.ts';
 import { IMPAIRMENT_EVENTS } from './swarm/checks/impairment-audit.ts';
 

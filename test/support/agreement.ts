@@ -1,5 +1,5 @@
 import type { Cluster, LocalNode, Status } from './cluster.ts';
-import { waitFor } from './harness/wait-for.mjs';
+import { waitFor } from './harness/wait-for.ts';
 
 /**
  * Waits until every node has applied the same entries, and returns the nodes' statuses. The caller compares

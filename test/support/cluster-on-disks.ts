@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { type Cluster, type LocalNode, planCluster } from './cluster.ts';
-import { Leftovers } from './harness/leftovers.mjs';
+import { Leftovers } from './harness/leftovers.ts';
 import { SmallDisk } from './small-disk.ts';
 
 export class ClusterOnDisks implements AsyncDisposable {

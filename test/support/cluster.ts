@@ -2,10 +2,10 @@
 import { onTestFailed } from 'vitest';
 
 import type { Backend } from './harness/backend.ts';
-import { Cluster } from './harness/cluster.mjs';
-import type { LocalNode } from './harness/local-node.mjs';
-import { Processes, type ProcessOptions } from './harness/processes.mjs';
-import type { Status } from './harness/status.mjs';
+import { Cluster } from './harness/cluster.ts';
+import type { LocalNode } from './harness/local-node.ts';
+import { Processes, type ProcessOptions } from './harness/processes.ts';
+import type { Status } from './harness/status.ts';
 
 export type { Cluster, LocalNode, Status };
 export type Database = Awaited<ReturnType<Cluster['connect']>>;

@@ -3,9 +3,9 @@ import { createInterface } from 'node:readline';
 
 import { assertPortsFree, assignPorts } from '../../src/cli/demo/ports.ts';
 import { record } from '../tidy/manifest.ts';
-import { freePorts, isFree } from './harness/free-ports.mjs';
-import { Leftovers } from './harness/leftovers.mjs';
-import { waitFor } from './harness/wait-for.mjs';
+import { freePorts, isFree } from './harness/free-ports.ts';
+import { Leftovers } from './harness/leftovers.ts';
+import { waitFor } from './harness/wait-for.ts';
 
 /** Runs `quorate demo --no-shell` until disposal. */
 export interface Demo extends AsyncDisposable {

@@ -5,9 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { transform } from 'esbuild';
 
-import { editedSources, ROOT } from './source-edits.mjs';
-
-/** @typedef {import('./source-edits.mjs').Edit} Edit */
+import type { Edit } from './source-edits.ts';
+import { editedSources, ROOT } from './source-edits.ts';
 
 /** Does the same as tsc's `rewriteRelativeImportExtensions`. */
 const RELATIVE_IMPORT = /(\b(?:from|import)\b\s*\(?\s*["']\.[^"']*)\.ts(["'])/gu;
@@ -21,8 +20,7 @@ export class Build {
   client;
   #dir;
 
-  /** @param {string} dir */
-  constructor(dir) {
+  constructor(dir: string) {
     this.#dir = dir;
     this.entry = path.join(dir, 'dist', 'sim', 'index.js');
     this.main = path.join(dir, 'dist', 'cli', 'main.js');
@@ -36,17 +34,18 @@ export class Build {
 
   /**
    * Copies a baseline build and compiles only the edited files, which takes a tenth of the time.
-   * @param {readonly Edit[]} edits
-   * @param {string} [baselineEntry] `entry` of the build to copy; by default that of `npm run build`
+   * @param baselineEntry `entry` of the build to copy; by default that of `npm run build`
    */
-  static async edited(edits, baselineEntry = path.join(ROOT, 'dist', 'sim', 'index.js')) {
+  static async edited(
+    edits: readonly Edit[],
+    baselineEntry: string = path.join(ROOT, 'dist', 'sim', 'index.js'),
+  ) {
     return await Build.#in(
       async (build) => await build.#copy(edits, path.dirname(path.dirname(baselineEntry))),
     );
   }
 
-  /** @param {(build: Build) => Promise<void>} fill */
-  static async #in(fill) {
+  static async #in(fill: (build: Build) => Promise<void>) {
     const build = new Build(await mkdtemp(path.join(tmpdir(), 'quorate-build-')));
     try {
       await cp(path.join(ROOT, 'package.json'), path.join(build.#dir, 'package.json'));
@@ -66,22 +65,20 @@ export class Build {
     await access(this.entry);
   }
 
-  /** @param {readonly Edit[]} edits @param {string} dist */
-  async #copy(edits, dist) {
+  async #copy(edits: readonly Edit[], dist: string) {
     await this.#run('cp', ['-R', dist, path.join(this.#dir, 'dist')]);
     for (const [file, source] of editedSources(edits)) await this.#compile(file, source);
   }
 
-  /** @param {string} file under src @param {string} source */
-  async #compile(file, source) {
+  /** @param file under src */
+  async #compile(file: string, source: string) {
     const tsconfigRaw = { compilerOptions: { verbatimModuleSyntax: true } };
     const { code } = await transform(source, { loader: 'ts', target: 'es2023', tsconfigRaw });
     const compiled = file.replace(/^src/u, 'dist').replace(/\.ts$/u, '.js');
     await writeFile(path.join(this.#dir, compiled), code.replaceAll(RELATIVE_IMPORT, '$1.js$2'));
   }
 
-  /** @param {string} command @param {readonly string[]} args @returns {Promise<void>} */
-  #run(command, args) {
+  #run(command: string, args: readonly string[]): Promise<void> {
     return new Promise((resolve, reject) => {
       execFile(command, args, { cwd: this.#dir }, (error, stdout, stderr) => {
         if (error === null) resolve();

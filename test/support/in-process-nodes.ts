@@ -5,8 +5,8 @@ import { resolveSettings } from '../../src/server/config/resolve.ts';
 import type { RunningNode } from '../../src/server/node/node.ts';
 import { openNode } from '../../src/server/node/open-node.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
-import { Cluster } from './harness/cluster.mjs';
-import { waitFor } from './harness/wait-for.mjs';
+import { Cluster } from './harness/cluster.ts';
+import { waitFor } from './harness/wait-for.ts';
 
 const HOST = {
   ...systemHost,

@@ -40,7 +40,7 @@ async function pack(dir: string): Promise<string> {
 }
 
 async function packClient(dir: string): Promise<string> {
-  return (await run(process.execPath, ['scripts/build/pack-client.mjs', dir], { cwd: ROOT })).stdout.trim();
+  return (await run(process.execPath, ['scripts/build/pack-client.ts', dir], { cwd: ROOT })).stdout.trim();
 }
 
 async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {

@@ -3,24 +3,24 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-/**
- * @typedef {{ name: string, value: string }} Property
- * @typedef {{ 'bom-ref': string, name: string, version: string, properties: readonly Property[] }} Component
- * @typedef {{ ref: string, dependsOn: readonly string[] }} Edges
- */
+export type Property = { name: string; value: string };
+
+export type Component = { 'bom-ref': string; name: string; version: string; properties: readonly Property[] };
+
+export type Edges = { ref: string; dependsOn: readonly string[] };
 
 const DEVELOPMENT = 'cdx:npm:package:development';
 
-/** The package with the SDK alone (pack-client.mjs), and the packages whose code it installs or bundles. */
+/** The package with the SDK alone (pack-client.ts), and the packages whose code it installs or bundles. */
 export const CLIENT = { name: 'quorate-kv-client', contains: ['msgpackr', 'ws'] };
 
 /**
  * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the
- * development dependencies that the build has copied into `dist/` (bundle.mjs).
- * @param {string} root of the repository, after a build
- * @param {typeof CLIENT} [part] the package to describe, if not `quorate-kv`
+ * development dependencies that the build has copied into `dist/` (bundle.ts).
+ * @param root of the repository, after a build
+ * @param part the package to describe, if not `quorate-kv`
  */
-export async function listOfPackages(root, part) {
+export async function listOfPackages(root: string, part?: typeof CLIENT) {
   const args = ['sbom', '--package-lock-only', '--sbom-format', 'cyclonedx'];
   const { stdout } = await promisify(execFile)('npm', args, { cwd: root, maxBuffer: 64 * 1024 * 1024 });
   const list = JSON.parse(stdout);
@@ -29,8 +29,7 @@ export async function listOfPackages(root, part) {
   const installed = reachable(own['bom-ref'], list.dependencies, neverInstalled(lock.packages));
   const lines = new Set((await readFile(path.join(root, 'dist/licenses.txt'), 'utf8')).split('\n'));
 
-  /** @type {Component[]} */
-  const all = list.components;
+  const all: Component[] = list.components;
   const components = all
     .filter(({ 'bom-ref': ref, name, version }) => installed.has(ref) || lines.has(`${name} ${version}`))
     .filter(({ name }) => part?.contains.includes(name) ?? true)
@@ -40,8 +39,7 @@ export async function listOfPackages(root, part) {
       return { ...component, properties, ...(isBundled ? { scope: 'required' } : {}) };
     });
   const refs = new Set([own['bom-ref'], ...components.map(({ 'bom-ref': ref }) => ref)]);
-  /** @type {Edges[]} */
-  const graph = list.dependencies;
+  const graph: Edges[] = list.dependencies;
   const dependencies = graph
     .filter(({ ref }) => refs.has(ref))
     .map(({ ref, dependsOn }) => ({ ref, dependsOn: dependsOn.filter((each) => refs.has(each)) }));
@@ -55,11 +53,15 @@ export async function listOfPackages(root, part) {
 /**
  * Returns the dependencies that npm does not install with a package, as `name > dependency`: those for
  * development, and optional peers.
- * @param {Record<string,
- *   { devDependencies?: object, peerDependenciesMeta?: Record<string, { optional?: boolean }> }>} packages of
- *   the lockfile
+ * @param packages of
+ * the lockfile
  */
-function neverInstalled(packages) {
+function neverInstalled(
+  packages: Record<
+    string,
+    { devDependencies?: object; peerDependenciesMeta?: Record<string, { optional?: boolean }> }
+  >,
+) {
   return new Set(
     Object.entries(packages).flatMap(([dir, { devDependencies = {}, peerDependenciesMeta = {} }]) => {
       const name = dir.split('node_modules/').at(-1);
@@ -69,8 +71,7 @@ function neverInstalled(packages) {
   );
 }
 
-/** @param {string} root @param {readonly Edges[]} graph @param {ReadonlySet<string>} ignored */
-function reachable(root, graph, ignored) {
+function reachable(root: string, graph: readonly Edges[], ignored: ReadonlySet<string>) {
   const edges = new Map(graph.map(({ ref, dependsOn }) => [ref, dependsOn]));
   const found = new Set([root]);
   for (const ref of found) {
@@ -80,7 +81,7 @@ function reachable(root, graph, ignored) {
   return found;
 }
 
-/** @param {string} ref `name@version` */
-function nameOf(ref) {
+/** @param ref `name@version` */
+function nameOf(ref: string) {
   return ref.slice(0, ref.lastIndexOf('@'));
 }

@@ -4,8 +4,8 @@
 export class Random {
   #state;
 
-  /** @param {number} seed 32 bits */
-  constructor(seed) {
+  /** @param seed 32 bits */
+  constructor(seed: number) {
     this.#state = seed >>> 0;
   }
 
@@ -17,13 +17,13 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** An integer from 0 to below `limit`. @param {number} limit */
-  below(limit) {
+  /** An integer from 0 to below `limit`. */
+  below(limit: number) {
     return Math.floor(this.next() * limit);
   }
 
-  /** @template T @param {readonly T[]} choices not empty @returns {T} */
-  of(choices) {
+  /** @param choices not empty */
+  of<T>(choices: readonly T[]): T {
     const choice = choices[this.below(choices.length)];
     if (choice === undefined) throw new Error('nothing to choose from');
     return choice;

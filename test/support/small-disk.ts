@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdir, statfs } from 'node:fs/promises';
 import path from 'node:path';
 
-import { waitFor } from './harness/wait-for.mjs';
+import { waitFor } from './harness/wait-for.ts';
 
 const MIB = 1_024 * 1_024;
 /** Far more than a test writes. */

@@ -2,21 +2,21 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
+export type Edit = { readonly file: string; readonly find: string; readonly replace: string };
+
 /**
  * Replaces `find`, which must occur exactly once in `file`. White space in `find` matches any white space, so
  * the edit survives a change of indentation. `file` is relative to the repository.
- * @typedef {{ readonly file: string, readonly find: string, readonly replace: string }} Edit
  */
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 /**
  * Applies the edits in order. Throws if one does not fit.
- * @param {readonly Edit[]} edits @returns {ReadonlyMap<string, string>} the new text of each changed file
+ * @returns the new text of each changed file
  */
-export function editedSources(edits) {
-  /** @type {Map<string, string>} */
-  const sources = new Map();
+export function editedSources(edits: readonly Edit[]): ReadonlyMap<string, string> {
+  const sources: Map<string, string> = new Map();
   for (const { file, find, replace } of edits) {
     const parts = (sources.get(file) ?? readFileSync(path.join(ROOT, file), 'utf8')).split(patternOf(find));
     if (parts.length !== 2) {
@@ -33,7 +33,6 @@ export function editedSources(edits) {
   return sources;
 }
 
-/** @param {string} find */
-function patternOf(find) {
+function patternOf(find: string) {
   return new RegExp(find.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&').replaceAll(/\s+/gu, '\\s+'), 'u');
 }

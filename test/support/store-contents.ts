@@ -1,8 +1,5 @@
-/**
- * Returns everything that a client can read, as JSON.
- * @param {Awaited<ReturnType<typeof import('quorate-kv').connect>>} db
- */
-export async function contentsOf(db) {
+/** Returns everything that a client can read, as JSON. */
+export async function contentsOf(db: Awaited<ReturnType<typeof import('quorate-kv').connect>>) {
   const entries = [];
   for await (const entry of db.scan({ prefix: '', includeInternal: true })) {
     const { key, value, createRevision, modRevision, version, lease } = entry;

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import type { Database } from './cluster.ts';
-import { waitFor } from './harness/wait-for.mjs';
+import { waitFor } from './harness/wait-for.ts';
 import { lostPuts } from './put-load.ts';
 
 const WRITERS = 16;

@@ -12,8 +12,8 @@ import { type Cluster, type LocalNode, startCluster } from './cluster.ts';
 import { type Condition, HOLD, PASS } from './faults/lane.ts';
 import { CLIENTS, PeerNetwork } from './faults/peer-network.ts';
 import { withFaults } from './faults/with-faults.ts';
-import { endpointsOf } from './harness/cluster.mjs';
-import { waitFor } from './harness/wait-for.mjs';
+import { endpointsOf } from './harness/cluster.ts';
+import { waitFor } from './harness/wait-for.ts';
 
 export interface ZoneOptions {
   /**

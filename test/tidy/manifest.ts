@@ -26,7 +26,7 @@ export function loosePins(manifest: Readonly<Record<string, unknown>>): readonly
 
 /**
  * Finds entries of the lock file that use a path or address of one machine. Only a build for another platform
- * may have no integrity hash (scripts/build/complete-lock.mjs).
+ * may have no integrity hash (scripts/build/complete-lock.ts).
  */
 export function boundLockEntries(lock: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.entries(record(lock['packages'])).flatMap(([name, entry]) => {
@@ -46,7 +46,7 @@ export function missingBuilds(lock: Readonly<Record<string, unknown>>): readonly
       .filter(
         ([name, version]) => EXACT.test(String(version)) && packages[`node_modules/${name}`] === undefined,
       )
-      .map(([name]) => `${name} is missing: run node scripts/build/complete-lock.mjs`),
+      .map(([name]) => `${name} is missing: run node scripts/build/complete-lock.ts`),
   );
 }
 

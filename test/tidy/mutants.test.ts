@@ -5,10 +5,10 @@
 import { expect, test } from 'vitest';
 
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../simulator/mutants/canaries.mjs';
-import { editsOf } from '../simulator/mutants/mutant.mjs';
-import { MUTANTS } from '../simulator/mutants/mutants.mjs';
-import { type Edit, editedSources } from '../support/source-edits.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../simulator/mutants/canaries.ts';
+import { editsOf } from '../simulator/mutants/mutant.ts';
+import { MUTANTS } from '../simulator/mutants/mutants.ts';
+import { type Edit, editedSources } from '../support/source-edits.ts';
 import { paths } from './repository.ts';
 
 function complaints(where: string, edits: readonly Edit[]): readonly string[] {

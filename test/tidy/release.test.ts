@@ -1,12 +1,7 @@
 /** Applies the edits of a release commit in memory. These tests hold before and after the first release. */
 import { expect, test } from 'vitest';
 
-import {
-  NO_OWNER,
-  PUBLISHED_SECTIONS,
-  releasedFiles,
-  releaseOf,
-} from '../support/versions/release-edits.mjs';
+import { NO_OWNER, PUBLISHED_SECTIONS, releasedFiles, releaseOf } from '../support/versions/release-edits.ts';
 import { brokenLinks } from './references.ts';
 import { readText, textFiles } from './repository.ts';
 

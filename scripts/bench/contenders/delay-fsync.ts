@@ -2,28 +2,25 @@
 import { rename, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
-import { run } from '../../../test/support/engine/command.mjs';
+import { run } from '../../../test/support/engine/command.ts';
+import type { Command } from './servers.ts';
 
 const SOURCE = fileURLToPath(new URL('delay-fsync.c', import.meta.url));
 
-/**
- * Wraps a server's command, so that `setFsyncDelay` affects it.
- * @param {{ dataDir: string }} server @param {import('./servers.mjs').Command} command
- */
-export async function withFsyncDelay(server, command) {
+/** Wraps a server's command, so that `setFsyncDelay` affects it. */
+export async function withFsyncDelay(server: { dataDir: string }, command: Command) {
   const program = `${server.dataDir}.delay-fsync`;
   await run('cc', ['-pthread', '-o', program, SOURCE]);
   return { ...command, program, args: [delayFileOf(server), command.program, ...command.args] };
 }
 
-/** @param {{ dataDir: string }} server started with `canDelayFsync` @param {number} delayMs */
-export async function setFsyncDelay(server, delayMs) {
+/** @param server started with `canDelayFsync` */
+export async function setFsyncDelay(server: { dataDir: string }, delayMs: number) {
   const file = delayFileOf(server);
   await writeFile(`${file}.tmp`, String(delayMs));
   await rename(`${file}.tmp`, file);
 }
 
-/** @param {{ dataDir: string }} server */
-function delayFileOf({ dataDir }) {
+function delayFileOf({ dataDir }: { dataDir: string }) {
   return `${dataDir}.delay-ms`;
 }

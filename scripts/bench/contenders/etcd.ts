@@ -1,14 +1,14 @@
 /** etcd with its default settings. A Go program with etcd's own client generates the load. */
 import { fileURLToPath } from 'node:url';
 
-import { run } from '../../../test/support/engine/command.mjs';
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
-import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.mjs';
-import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.mjs';
-import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
-
-/** @typedef {import('./servers.mjs').Place} Place */
+import { run } from '../../../test/support/engine/command.ts';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
+import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.ts';
+import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.ts';
+import type { Backups, Instance } from './list.ts';
+import type { Place, Servers } from './servers.ts';
+import { COMMAND_TIMEOUT_MS, launchServers } from './servers.ts';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
@@ -18,22 +18,20 @@ const READY_MS = 30_000;
  */
 const QUORATE_TIMEOUTS = { 'heartbeat-interval': 50, 'election-timeout': 300 };
 
-/** @type {string | null} */
-let built = null;
+let built: string | null = null;
 
-/** Compiled once per run. @returns {Promise<readonly string[]>} */
-export async function etcdGenerator() {
+/** Compiled once per run. */
+export async function etcdGenerator(): Promise<readonly string[]> {
   if (built === null) process.stderr.write('building the load generator for etcd (minutes the first time)\n');
   built ??= await buildGoProgram(SOURCE);
   return [built];
 }
 
-/** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
 export async function startEtcd(
-  program,
-  nodes,
+  program: string,
+  nodes: number,
   { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false } = {},
-) {
+): Promise<Instance> {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
   const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, canDelayFsync, isSecured };
   const cluster = await launchServers(layout, (place, all) => {
@@ -89,8 +87,7 @@ export async function startEtcd(
   };
 }
 
-/** @param {Place} place @param {readonly Place[]} all @param {'http' | 'https'} scheme */
-function flagsOf({ id, dataDir, ports }, all, scheme) {
+function flagsOf({ id, dataDir, ports }: Place, all: readonly Place[], scheme: 'http' | 'https') {
   const [client, peer] = ports.map((port) => `${scheme}://127.0.0.1:${port}`);
   return {
     name: id,
@@ -104,8 +101,7 @@ function flagsOf({ id, dataDir, ports }, all, scheme) {
   };
 }
 
-/** @param {Place} place */
-function tlsFlagsOf({ tlsDir, ports }) {
+function tlsFlagsOf({ tlsDir, ports }: Place) {
   const { ca, cert, key } = tlsFilesIn(tlsDir);
   return {
     'client-cert-auth': true,
@@ -123,21 +119,18 @@ function tlsFlagsOf({ tlsDir, ports }) {
 
 /**
  * Administers a secured cluster with `etcdctl`, because the JSON gateway does not accept certificate logins.
- * @param {string} etcdctl @param {string} tls the directory of `root`
+ * @param tls the directory of `root`
  */
-function rootClient(etcdctl, tls) {
+function rootClient(etcdctl: string, tls: string) {
   const { ca, cert, key } = tlsFilesIn(tls);
   const flags = [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, '--write-out=json'];
-  /** @param {Place} server @param {string} command */
-  const send = ({ ports }, command) =>
+  const send = ({ ports }: Place, command: string) =>
     run(etcdctl, [...command.split(' '), `--endpoints=https://127.0.0.1:${ports[0]}`, ...flags], {
       timeoutMs: READY_MS,
     });
   return {
-    /** @type {typeof gatewayStatusOf} */
     statusOf: async (server) => JSON.parse(await send(server, 'endpoint status'))[0].Status,
-    /** @param {Place} server */
-    async enableRbac(server) {
+    async enableRbac(server: Place) {
       await send(server, 'role add load');
       await send(server, `role grant-permission load --prefix readwrite ${PERMITTED_PREFIX}`);
       await send(server, `user add ${USER} --no-password`);
@@ -151,9 +144,8 @@ function rootClient(etcdctl, tls) {
 /**
  * Follows "Replace a failed machine" in etcd's guide to runtime reconfiguration: removes the member, adds a
  * new one, and starts it. Retries, because etcd rejects changes for 5 s after a peer has reconnected.
- * @param {import('./servers.mjs').Servers} cluster @param {{ id: string }} erased
  */
-async function replaceMember(cluster, erased) {
+async function replaceMember(cluster: Servers, erased: { id: string }) {
   const server = cluster.server(erased);
   const peerURLs = [`http://127.0.0.1:${server.ports[1]}`];
   const others = cluster.servers.filter((each) => each !== server);
@@ -176,25 +168,22 @@ async function replaceMember(cluster, erased) {
   server.launch('--initial-cluster-state=existing');
 }
 
-/** @param {Place} server */
-async function membersOf({ ports }) {
+async function membersOf({ ports }: Place) {
   const { members } = await ask(ports[0], 'cluster/member/list', {});
   if (!Array.isArray(members)) throw new Error('etcd did not list its members');
   return members.filter(isRecord);
 }
 
-/** A member has no name until its first start. @param {Record<string, unknown>} member */
-function isUnstarted({ name }) {
+/** A member has no name until its first start. */
+function isUnstarted({ name }: Record<string, unknown>) {
   return name === undefined;
 }
 
-/** @param {Place} server */
-function gatewayStatusOf({ ports }) {
+function gatewayStatusOf({ ports }: Place) {
   return ask(ports[0], 'maintenance/status', {});
 }
 
-/** @param {number | undefined} port @param {number} retainedRevisions */
-async function compact(port, retainedRevisions) {
+async function compact(port: number | undefined, retainedRevisions: number) {
   const { header } = await ask(port, 'maintenance/status', {}, COMMAND_TIMEOUT_MS);
   if (!isRecord(header)) throw new Error('etcd did not return a response header');
   const revision = Number(header['revision']) - retainedRevisions;
@@ -202,13 +191,8 @@ async function compact(port, retainedRevisions) {
   await ask(port, 'maintenance/defragment', {}, COMMAND_TIMEOUT_MS);
 }
 
-/**
- * @param {string} etcdctl
- * @param {import('./servers.mjs').Servers} cluster
- * @returns {import('./list.mjs').Backups}
- */
-function backupsOf(etcdctl, cluster) {
-  const snapshot = (/** @type {string[]} */ ...args) =>
+function backupsOf(etcdctl: string, cluster: Servers): Backups {
+  const snapshot = (...args: string[]) =>
     run(etcdctl, ['snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
   return {
     save: (server, file) =>
@@ -227,8 +211,7 @@ function backupsOf(etcdctl, cluster) {
   };
 }
 
-/** @param {import('./servers.mjs').Servers} cluster */
-async function leaderOf(cluster, statusOf = gatewayStatusOf) {
+async function leaderOf(cluster: Servers, statusOf = gatewayStatusOf) {
   return await waitFor(
     'a leader of etcd',
     async () => {
@@ -242,22 +225,19 @@ async function leaderOf(cluster, statusOf = gatewayStatusOf) {
   );
 }
 
-/** @type {Record<string, unknown>} */
-const NOTHING = {};
+const NOTHING: Record<string, unknown> = {};
 
-/** @param {unknown} header */
-function memberOf(header) {
+function memberOf(header: unknown) {
   return typeof header === 'object' && header !== null && 'member_id' in header ? header.member_id : null;
 }
 
-/**
- * Calls etcd's JSON gateway.
- * @param {number | undefined} port
- * @param {string} what
- * @param {unknown} body
- * @returns {Promise<Record<string, unknown>>}
- */
-export async function ask(port, what, body, timeoutMs = 1_000) {
+/** Calls etcd's JSON gateway. */
+export async function ask(
+  port: number | undefined,
+  what: string,
+  body: unknown,
+  timeoutMs = 1_000,
+): Promise<Record<string, unknown>> {
   const response = await fetch(`http://127.0.0.1:${port}/v3/${what}`, {
     method: 'POST',
     body: JSON.stringify(body),
@@ -269,7 +249,6 @@ export async function ask(port, what, body, timeoutMs = 1_000) {
   return answer;
 }
 
-/** @param {unknown} value @returns {value is Record<string, unknown>} */
-function isRecord(value) {
+function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
 }

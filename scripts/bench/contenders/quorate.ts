@@ -5,32 +5,37 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../../../test/support/engine/command.mjs';
-import { initWhile, readStatus } from '../../../test/support/harness/status.mjs';
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
-import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.mjs';
-import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
+import { run } from '../../../test/support/engine/command.ts';
+import { initWhile, readStatus } from '../../../test/support/harness/status.ts';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.ts';
+import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.ts';
+import type { Backups, Instance } from './list.ts';
+import type { Place, Servers } from './servers.ts';
+import { COMMAND_TIMEOUT_MS, launchServers } from './servers.ts';
 
-/**
- * @typedef {import('./list.mjs').Instance & {
- *   term: () => Promise<number>,
- *   inspectorOf: (server: { id: string }) => string,
- *   warnings: () => readonly string[],
- * }} QuorateInstance
- *
- * @typedef {object} Options
- * @property {number} [nodes]
- * @property {string} [checkout] a built one; this tree by default
- * @property {string} [main] another program than the command line of the checkout
- * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {boolean} [canDelayFsync] see delay-fsync.mjs
- * @property {boolean} [isSecured] whether it requires mTLS and enforces RBAC
- */
+export type QuorateInstance = Instance & {
+  term: () => Promise<number>;
+  inspectorOf: (server: { id: string }) => string;
+  warnings: () => readonly string[];
+};
+
+export interface Options {
+  nodes?: number;
+  /** A built one; this tree by default */
+  checkout?: string;
+  /** Another program than the command line of the checkout */
+  main?: string;
+  /** More variables */
+  env?: Readonly<Record<string, string>>;
+  /** See delay-fsync.ts */
+  canDelayFsync?: boolean;
+  /** Whether it requires mTLS and enforces RBAC */
+  isSecured?: boolean;
+}
 
 const RESPONSE_TIMEOUT_MS = 1_000;
 
-/** @param {Options} [options] @returns {Promise<QuorateInstance>} */
 export async function startQuorate({
   nodes = 3,
   checkout = THIS_CHECKOUT,
@@ -38,7 +43,7 @@ export async function startQuorate({
   env,
   isSecured = false,
   canDelayFsync = false,
-} = {}) {
+}: Options = {}): Promise<QuorateInstance> {
   const layout = { servers: nodes, portsEach: 2, canDelayFsync, isSecured };
   const cluster = await launchServers(layout, (place, all) => ({
     program: process.execPath,
@@ -47,7 +52,7 @@ export async function startQuorate({
   }));
   const tls = cluster.tlsOf('root');
   const { servers } = cluster;
-  const addressOf = (/** @type {{ id: string }} */ server) => `127.0.0.1:${cluster.server(server).ports[0]}`;
+  const addressOf = (server: { id: string }) => `127.0.0.1:${cluster.server(server).ports[0]}`;
   const ready = () =>
     Promise.all(servers.map((server) => server.untilReady(() => isOk(addressOf(server), '/readyz', tls))));
   const leader = () =>
@@ -96,12 +101,7 @@ export async function startQuorate({
   };
 }
 
-/**
- * @param {import('./servers.mjs').Place} place
- * @param {readonly import('./servers.mjs').Place[]} all
- * @param {boolean} isSecured
- */
-function flagsOf({ id, dataDir, tlsDir, ports }, all, isSecured) {
+function flagsOf({ id, dataDir, tlsDir, ports }: Place, all: readonly Place[], isSecured: boolean) {
   const flags = {
     id,
     data: dataDir,
@@ -114,21 +114,16 @@ function flagsOf({ id, dataDir, tlsDir, ports }, all, isSecured) {
   return [...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]), ...security];
 }
 
-/** @param {string} main @param {string} address @param {string} tls the directory of `root` */
-async function enableRbac(main, address, tls) {
+/** @param tls the directory of `root` */
+async function enableRbac(main: string, address: string, tls: string) {
   const file = path.join(tls, 'access-rules');
   await writeFile(file, `role load readwrite ${PERMITTED_PREFIX}*\nuser ${USER} role load\n`);
   const args = ['access', 'apply', file, `--endpoints=${address}`, `--tls=${tls}`];
   await run(process.execPath, [main, ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
 }
 
-/**
- * @param {string} main
- * @param {import('./servers.mjs').Servers} cluster
- * @returns {import('./list.mjs').Backups}
- */
-function backupsOf(main, cluster) {
-  const snapshot = (/** @type {string[]} */ ...args) =>
+function backupsOf(main: string, cluster: Servers): Backups {
+  const snapshot = (...args: string[]) =>
     run(process.execPath, [main, 'snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
   return {
     save: (server, file) =>
@@ -149,9 +144,9 @@ function backupsOf(main, cluster) {
 
 /**
  * Returns false also if the node does not respond.
- * @param {string} address @param {string} route @param {string} [tls] the directory with a certificate
+ * @param tls the directory with a certificate
  */
-async function isOk(address, route, tls) {
+async function isOk(address: string, route: string, tls?: string) {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {
     if (tls !== undefined) {

@@ -2,34 +2,37 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
-import { freePorts } from '../../../test/support/harness/free-ports.mjs';
-import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
-import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
-import { issueCertificates } from './certificates.mjs';
-import { withFsyncDelay } from './delay-fsync.mjs';
+import { freePorts } from '../../../test/support/harness/free-ports.ts';
+import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
+import type { Command } from '../../../test/support/harness/supervised-process.ts';
+import { SupervisedProcess } from '../../../test/support/harness/supervised-process.ts';
+import { issueCertificates } from './certificates.ts';
+import { withFsyncDelay } from './delay-fsync.ts';
 
-/**
- * @typedef {object} Place where one server lives
- * @property {string} id
- * @property {string} dataDir
- * @property {string} tlsDir its certificates, if the cluster is secured
- * @property {readonly number[]} ports free ports, as many as requested
- *
- * @typedef {import('../../../test/support/harness/supervised-process.mjs').Command} Command
- * @typedef {Awaited<ReturnType<typeof launchServers>>} Servers
- */
+/** Where one server lives */
+export interface Place {
+  id: string;
+  dataDir: string;
+  /** Its certificates, if the cluster is secured */
+  tlsDir: string;
+  /** Free ports, as many as requested */
+  ports: readonly number[];
+}
+
+export type Servers = Awaited<ReturnType<typeof launchServers>>;
 
 /** The time after which a backup or restore counts as failed, so that the run continues. */
 export const COMMAND_TIMEOUT_MS = 180_000;
 
-/**
- * Starts the processes without waiting until they are ready.
- * @param {{ servers: number, portsEach: number, canDelayFsync?: boolean, isSecured?: boolean }} options
- * @param {(place: Place, all: readonly Place[]) => Command | Promise<Command>} commandOf
- */
+/** Starts the processes without waiting until they are ready. */
 export async function launchServers(
-  { servers: count, portsEach, canDelayFsync = false, isSecured = false },
-  commandOf,
+  {
+    servers: count,
+    portsEach,
+    canDelayFsync = false,
+    isSecured = false,
+  }: { servers: number; portsEach: number; canDelayFsync?: boolean; isSecured?: boolean },
+  commandOf: (place: Place, all: readonly Place[]) => Command | Promise<Command>,
 ) {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
@@ -47,7 +50,7 @@ export async function launchServers(
       const plain = { ...(await commandOf(place, places)), cwd: group.dir };
       const command = canDelayFsync ? await withFsyncDelay(place, plain) : plain;
       const server = new SupervisedProcess(place.id, group);
-      const launch = (/** @type {readonly string[]} */ ...moreArgs) =>
+      const launch = (...moreArgs: readonly string[]) =>
         server.spawn({ ...command, args: [...command.args, ...moreArgs] });
       return Object.assign(server, place, { launch });
     }),
@@ -55,19 +58,15 @@ export async function launchServers(
   for (const server of servers) server.launch();
   return {
     servers,
-    /** Returns the directory with a user's certificate, if the cluster is secured. @param {string} user */
-    tlsOf: (user) => (isSecured ? path.join(certs, user) : undefined),
-    /** @param {{ id: string }} named */
-    server({ id }) {
+    /** Returns the directory with a user's certificate, if the cluster is secured. */
+    tlsOf: (user: string) => (isSecured ? path.join(certs, user) : undefined),
+    server({ id }: { id: string }) {
       const found = servers.find((server) => server.id === id);
       if (found === undefined) throw new Error(`no server ${id}`);
       return found;
     },
-    /**
-     * Waits for `ready`. If it fails, cleans up and throws the servers' output.
-     * @param {() => Promise<unknown>} ready
-     */
-    async whenReady(ready) {
+    /** Waits for `ready`. If it fails, cleans up and throws the servers' output. */
+    async whenReady(ready: () => Promise<unknown>) {
       try {
         await ready();
       } catch (error) {

@@ -1,14 +1,17 @@
-import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
+import type { Watch } from 'quorate-kv';
 
-/**
- * Uses the public SDK, like any other program.
- * @type {import('../load.mjs').OpenDriver}
- */
-export async function open(targets, checkout, tls) {
+import { sdkOf, THIS_CHECKOUT } from '../checkout.ts';
+import type { OpenDriver } from '../load.ts';
+
+/** Uses the public SDK, like any other program. */
+export async function open(
+  targets: Parameters<OpenDriver>[0],
+  checkout: Parameters<OpenDriver>[1],
+  tls: Parameters<OpenDriver>[2],
+): ReturnType<OpenDriver> {
   const { connect } = await sdkOf(checkout ?? THIS_CHECKOUT);
   const db = await connect(`quorate://${targets.join(',')}`, { tls });
-  /** @type {Promise<void>[]} */
-  const watching = [];
+  const watching: Promise<void>[] = [];
   return {
     put: (key, value, timeoutMs, ttlMs) =>
       db.put(key, value, ttlMs === undefined ? { timeoutMs } : { timeoutMs, ttlMs }),
@@ -30,13 +33,8 @@ export async function open(targets, checkout, tls) {
   };
 }
 
-/**
- * Receives events until the watch ends.
- * @param {import('quorate-kv').Watch} watch
- * @param {(value: Uint8Array) => void}
- * hear
- */
-async function listen(watch, hear) {
+/** Receives events until the watch ends. */
+async function listen(watch: Watch, hear: (value: Uint8Array) => void) {
   for await (const { events } of watch) {
     for (const event of events) if (event.type === 'put') hear(event.entry.value);
   }

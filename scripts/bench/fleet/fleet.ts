@@ -1,32 +1,8 @@
 /**
  * A fleet of quiet clients. Each has its own connections, keeps one key registered, and watches one shared
- * key. A separate observer process changes the shared key and watches the registrations. sdk-process.mjs and
+ * key. A separate observer process changes the shared key and watches the registrations. sdk-process.ts and
  * etcd-process.go implement both roles. A process takes its order as an argument, and prints its status as a
  * JSON line whenever it has changed. The observer reads the number of each change from its standard input.
- *
- * @typedef {object} Order
- * @property {'clients' | 'observer'} role
- * @property {readonly string[]} targets
- * @property {readonly number[]} startsMs when each client starts, relative to the start of the process
- * @property {number} ttlMs
- * @property {string | undefined} [checkout] of Quorate, whose SDK is used
- * @property {string | undefined} [tls] directory with a client certificate. Not in Go
- * @property {boolean | undefined} [isInspected] the process opens its inspector. Not in Go
- *
- * @typedef {object} Status
- * @property {number} watching clients whose watch has started
- * @property {number} losses possible losses of a registration that the clients have reported
- * @property {number} registered keys that exist, according to the observer
- * @property {number} deleted deletions of registrations that the observer has seen
- * @property {number} change number of the newest change that a client has received, or that the observer has
- *   written
- * @property {number} reached clients that have received that change
- * @property {number} changedAt when the last of them received it, or the write was acknowledged; see
- *   `epochMs`
- * @property {string} [inspectorUrl]
- *
- * @typedef {Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> &
- *   { clients: number, client: 'sdk' | 'go', sdkProcesses?: number }} Options
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -34,14 +10,58 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
-import { epochMs } from '../generator.mjs';
+import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
+import { epochMs } from '../generator.ts';
+
+export interface Order {
+  role: 'clients' | 'observer';
+  targets: readonly string[];
+  /** When each client starts, relative to the start of the process */
+  startsMs: readonly number[];
+  ttlMs: number;
+  /** Of Quorate, whose SDK is used */
+  checkout?: string | undefined;
+  /** Directory with a client certificate. Not in Go */
+  tls?: string | undefined;
+  /** The process opens its inspector. Not in Go */
+  isInspected?: boolean | undefined;
+}
+
+export interface Status {
+  /** Clients whose watch has started */
+  watching: number;
+  /** Possible losses of a registration that the clients have reported */
+  losses: number;
+  /** Keys that exist, according to the observer */
+  registered: number;
+  /** Deletions of registrations that the observer has seen */
+  deleted: number;
+  /**
+   * Number of the newest change that a client has received, or that the observer has
+   * written
+   */
+  change: number;
+  /** Clients that have received that change */
+  reached: number;
+  /**
+   * When the last of them received it, or the write was acknowledged; see
+   * `epochMs`
+   */
+  changedAt: number;
+  inspectorUrl?: string;
+}
+
+export type Options = Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> & {
+  clients: number;
+  client: 'sdk' | 'go';
+  sdkProcesses?: number;
+};
 
 export const TTL_MS = 10_000;
 /** Time after a fault within which a lease that is no longer renewed expires: its TTL plus an election. */
 export const EXPIRY_MS = TTL_MS + 3_000;
 
-const SDK_PROCESS = fileURLToPath(new URL('sdk-process.mjs', import.meta.url));
+const SDK_PROCESS = fileURLToPath(new URL('sdk-process.ts', import.meta.url));
 const GO_SOURCE = fileURLToPath(new URL('etcd-process.go', import.meta.url));
 /** Clients start evenly over a whole number of TTLs, so that their renewals are evenly spread too. */
 const MAX_STARTS_PER_TTL = 700;
@@ -49,27 +69,25 @@ const MAX_TLS_STARTS_PER_TTL = 200;
 const SETTLE_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 
-/** @type {Promise<string> | undefined} */
-let goProgram;
+let goProgram: Promise<string> | undefined;
 
 export class Fleet {
-  /** @readonly */ size;
-  /** The processes of the clients. @readonly @type {readonly FleetProcess[]} */ processes;
-  /** @readonly */ observer;
+  readonly size;
+  /** The processes of the clients. */ readonly processes: readonly FleetProcess[];
+  readonly observer;
   #change = 0;
 
-  /** @param {number} size @param {FleetProcess} observer @param {readonly FleetProcess[]} processes */
-  constructor(size, observer, processes) {
+  constructor(size: number, observer: FleetProcess, processes: readonly FleetProcess[]) {
     this.size = size;
     this.observer = observer;
     this.processes = processes;
   }
 
-  /**
-   * Starts a fleet, calls `use` once it has settled, and then kills its processes.
-   * @template T @param {Options} options @param {(fleet: Fleet) => Promise<T>} use
-   */
-  static async run({ clients, client, sdkProcesses = 2, ...options }, use) {
+  /** Starts a fleet, calls `use` once it has settled, and then kills its processes. */
+  static async run<T>(
+    { clients, client, sdkProcesses = 2, ...options }: Options,
+    use: (fleet: Fleet) => Promise<T>,
+  ) {
     const command =
       client === 'go' ? [await (goProgram ??= buildGoProgram(GO_SOURCE))] : [process.execPath, SDK_PROCESS];
     const order = { ...options, ttlMs: TTL_MS };
@@ -123,9 +141,9 @@ export class Fleet {
    * Changes the shared key. Returns the times from `since` until the write was acknowledged and until every
    * client had received it. Each is `timeoutMs` if that did not happen in time; `missed` then counts the
    * remaining clients.
-   * @param {number} since see `epochMs` @param {number} timeoutMs
+   * @param since see `epochMs`
    */
-  async change(since, timeoutMs) {
+  async change(since: number, timeoutMs: number) {
     this.#change += 1;
     const number = this.#change;
     this.observer.send(String(number));
@@ -140,8 +158,7 @@ export class Fleet {
     };
   }
 
-  /** @param {(status: Status) => number} valueOf */
-  #sum(valueOf) {
+  #sum(valueOf: (status: Status) => number) {
     return this.processes.reduce((sum, { status }) => sum + valueOf(status), 0);
   }
 }
@@ -149,11 +166,17 @@ export class Fleet {
 class FleetProcess {
   #child;
   #closed;
-  /** @type {Status} */
-  #status = { watching: 0, losses: 0, registered: 0, deleted: 0, change: 0, reached: 0, changedAt: 0 };
+  #status: Status = {
+    watching: 0,
+    losses: 0,
+    registered: 0,
+    deleted: 0,
+    change: 0,
+    reached: 0,
+    changedAt: 0,
+  };
 
-  /** @param {readonly string[]} command @param {Order} order */
-  constructor([program = '', ...args], order) {
+  constructor([program = '', ...args]: readonly string[], order: Order) {
     this.#child = spawn(program, [...args, JSON.stringify(order)], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#closed = once(this.#child, 'close');
     // A write fails if the process has exited, which `status` reports.
@@ -177,8 +200,7 @@ class FleetProcess {
     return this.#status;
   }
 
-  /** @param {string} line */
-  send(line) {
+  send(line: string) {
     this.#child.stdin.write(`${line}\n`);
   }
 
@@ -188,12 +210,8 @@ class FleetProcess {
   }
 }
 
-/**
- * Returns whether the condition held in time. Unlike `waitFor`, it passes errors on.
- * @param {() => boolean} isMet
- * @param {number} timeoutMs
- */
-async function until(isMet, timeoutMs) {
+/** Returns whether the condition held in time. Unlike `waitFor`, it passes errors on. */
+async function until(isMet: () => boolean, timeoutMs: number) {
   const deadline = performance.now() + timeoutMs;
   while (!isMet() && performance.now() < deadline) await sleep(POLL_MS);
   return isMet();

@@ -1,10 +1,12 @@
-/** A process of a fleet with the SDK; see fleet.mjs. Exits when its standard input is closed. */
+/** A process of a fleet with the SDK; see fleet.ts. Exits when its standard input is closed. */
 import inspector from 'node:inspector';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Db } from 'quorate-kv';
 
-import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
-import { epochMs } from '../generator.mjs';
+import { sdkOf, THIS_CHECKOUT } from '../checkout.ts';
+import { epochMs } from '../generator.ts';
+import type { Order, Status } from './fleet.ts';
 
 const SHARED_KEY = 'shared';
 const PREFIX = 'fleet/';
@@ -12,7 +14,6 @@ const REPORT_MS = 100;
 const WRITE_INTERVAL_MS = 50;
 const WRITE_TIMEOUT_MS = 2_000;
 
-/** @type {import('./fleet.mjs').Order} */
 const {
   role,
   targets,
@@ -21,10 +22,17 @@ const {
   tls,
   isInspected,
   checkout = THIS_CHECKOUT,
-} = JSON.parse(process.argv[2] ?? '');
+}: Order = JSON.parse(process.argv[2] ?? '');
 const { connect, QuorateError } = await sdkOf(checkout);
-/** @type {import('./fleet.mjs').Status} */
-const status = { watching: 0, losses: 0, registered: 0, deleted: 0, change: 0, reached: 0, changedAt: 0 };
+const status: Status = {
+  watching: 0,
+  losses: 0,
+  registered: 0,
+  deleted: 0,
+  change: 0,
+  reached: 0,
+  changedAt: 0,
+};
 
 // Each client would warn about an outage that the benchmark causes.
 process.removeAllListeners('warning');
@@ -42,8 +50,7 @@ const input = createInterface({ input: process.stdin }).on('close', () => proces
 
 await Promise.all(role === 'observer' ? [writeChanges(), watchRegistrations()] : startsMs.map(runClient));
 
-/** @param {number} startMs @param {number} index */
-async function runClient(startMs, index) {
+async function runClient(startMs: number, index: number) {
   await sleep(startMs);
   const db = await connectToAll();
   const registered = db.keepRegistered(`${PREFIX}${process.pid}-${index}`, 'up', {
@@ -63,8 +70,7 @@ function connectToAll() {
   return connect(`quorate://${targets.join(',')}`, { tls, lazy: true });
 }
 
-/** @param {import('quorate-kv').Db} db */
-async function watchChanges(db) {
+async function watchChanges(db: Db) {
   const watch = db.watch(SHARED_KEY);
   await watch.started();
   status.watching += 1;
@@ -73,8 +79,7 @@ async function watchChanges(db) {
   }
 }
 
-/** @param {number} change */
-function countChange(change) {
+function countChange(change: number) {
   if (change < status.change) return;
   status.reached = change === status.change ? status.reached + 1 : 1;
   status.change = change;
@@ -112,8 +117,7 @@ async function writeChanges() {
   }
 }
 
-/** @param {import('quorate-kv').Db | undefined} db @param {number} change */
-async function attemptChange(db, change) {
+async function attemptChange(db: Db | undefined, change: number) {
   try {
     await db?.put(SHARED_KEY, 'changed', { ifVersion: change - 1 });
   } catch (error) {

@@ -4,16 +4,14 @@
  */
 import { cp, rename, rm, stat } from 'node:fs/promises';
 
-import { etcdGenerator } from '../contenders/etcd.mjs';
-import { keyOf } from '../keys.mjs';
-import { anonymousRssMib, cpuBetween, diskMib, readCpu } from '../processes.mjs';
-import { startAndAwaitKey } from './catch-up.mjs';
-
-/**
- * @typedef {import('../workloads.mjs').Trial} Trial
- * @typedef {import('../contenders/list.mjs').Server} Server
- * @typedef {import('../figure-names.mjs').Figures} Figures
- */
+import { etcdGenerator } from '../contenders/etcd.ts';
+import type { Server } from '../contenders/list.ts';
+import type { Figures } from '../figure-names.ts';
+import { keyOf } from '../keys.ts';
+import type { Order } from '../load.ts';
+import { anonymousRssMib, cpuBetween, diskMib, readCpu } from '../processes.ts';
+import type { Trial } from '../workloads.ts';
+import { startAndAwaitKey } from './catch-up.ts';
 
 const KEYS = 5_000;
 /** Each phase ends with a new key. A restarted node that has it has replayed the whole log. */
@@ -26,8 +24,7 @@ const QUIET_PER_SECOND = 50;
 const RETAINED_REVISIONS = 100_000;
 const MIB = 2 ** 20;
 
-/** @param {Trial} trial @returns {Promise<Figures>} */
-export async function agedStore(trial) {
+export async function agedStore(trial: Trial): Promise<Figures> {
   const { instance, scale } = trial;
   const node = await instance.leader();
 
@@ -63,13 +60,8 @@ export async function agedStore(trial) {
   };
 }
 
-/**
- * Returns no figures for a contender that compacts by default.
- * @param {Trial} trial
- * @param {Server} node
- * @returns {Promise<Figures>}
- */
-async function afterCompaction(trial, node) {
+/** Returns no figures for a contender that compacts by default. */
+async function afterCompaction(trial: Trial, node: Server): Promise<Figures> {
   if (trial.instance.compact === undefined) return {};
   await trial.instance.compact(node, Math.ceil(RETAINED_REVISIONS * trial.scale));
   await node.kill9();
@@ -84,8 +76,7 @@ async function afterCompaction(trial, node) {
   };
 }
 
-/** @param {Trial} trial @param {Server} node @param {Partial<import('../load.mjs').Order>} order */
-async function put({ contender, generator, instance }, node, order) {
+async function put({ contender, generator, instance }: Trial, node: Server, order: Partial<Order>) {
   const { result } = await generator.measure(
     { ...contender, generator: etcdGenerator },
     [instance.addressOf(node)],
@@ -94,12 +85,8 @@ async function put({ contender, generator, instance }, node, order) {
   if (result.failed > 0) throw new Error(`${result.failed} puts failed`);
 }
 
-/**
- * Saves the backup last, because that can change the other figures.
- * @param {Trial} trial
- * @param {Server} node
- */
-async function footprint({ instance: { backups } }, node) {
+/** Saves the backup last, because that can change the other figures. */
+async function footprint({ instance: { backups } }: Trial, node: Server) {
   if (backups === undefined) throw new Error('this contender has no backups');
   const sizes = { anonymousMib: anonymousRssMib(node.pid), diskMib: await diskMib(node.dataDir) };
   const file = `${node.dataDir}.backup`;
@@ -109,13 +96,8 @@ async function footprint({ instance: { backups } }, node) {
   return { ...sizes, backupMib: size / MIB };
 }
 
-/**
- * Times the start of a killed node, until it is the leader and has `key`.
- * @param {Trial} trial
- * @param {Server} node
- * @param {string} key
- */
-async function restart({ instance }, node, key) {
+/** Times the start of a killed node, until it is the leader and has `key`. */
+async function restart({ instance }: Trial, node: Server, key: string) {
   const before = { ...readCpu([], process.pid), servers: [0] };
   const startedAtMs = performance.now();
   await startAndAwaitKey(instance, node, key);

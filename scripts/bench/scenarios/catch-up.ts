@@ -1,22 +1,28 @@
 /**
  * Kills a follower, writes 100,000 puts and starts it again. Measures the time until it has the last of them.
  */
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { generate } from '../generator.mjs';
-import { keyOf } from '../keys.mjs';
-import { diskMib, peakRssMib } from '../processes.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import type { Instance, Server } from '../contenders/list.ts';
+import { generate } from '../generator.ts';
+import { keyOf } from '../keys.ts';
+import { diskMib, peakRssMib } from '../processes.ts';
+import type { Workload } from '../workloads.ts';
 
 export const MISSED_PUTS = 100_000;
 export const WAIT_TIMEOUT_MS = 90_000;
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function catchUp({ contender, name, instance, scale }) {
+export async function catchUp({
+  contender,
+  name,
+  instance,
+  scale,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const leader = await instance.leader();
   const follower = instance.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');
   await follower.kill9();
   const count = Math.ceil(MISSED_PUTS * scale);
-  const order = /** @type {const} */ ({ keys: 'sequential', count });
+  const order = { keys: 'sequential', count } as const;
   const generator = await generate(contender, name, [instance.addressOf(leader)], order);
   await generator.measured;
   const caughtUpMs = await startAndAwaitKey(instance, follower, keyOf(count - 1));
@@ -24,12 +30,7 @@ export async function catchUp({ contender, name, instance, scale }) {
   return { caughtUpMs, followerRssMib, diskMib: await diskMib(follower.dataDir) };
 }
 
-/**
- * @param {import('../contenders/list.mjs').Instance} instance
- * @param {import('../contenders/list.mjs').Server} server
- * @param {string} key
- */
-export async function startAndAwaitKey(instance, server, key) {
+export async function startAndAwaitKey(instance: Instance, server: Server, key: string) {
   const launchedAt = performance.now();
   server.launch();
   await waitFor(

@@ -1,11 +1,14 @@
-import { sdkOf } from '../checkout.mjs';
+import type { Db } from 'quorate-kv';
 
-/**
- * Connects clients of the SDK in this process to the leader, and closes them after `use`.
- * @param {import('../workloads.mjs').Trial} trial @param {number} count
- * @param {(dbs: readonly import('quorate-kv').Db[]) => Promise<import('../workloads.mjs').Figures>} use
- */
-export async function withClients({ contender: { checkout }, instance }, count, use) {
+import { sdkOf } from '../checkout.ts';
+import type { Figures, Trial } from '../workloads.ts';
+
+/** Connects clients of the SDK in this process to the leader, and closes them after `use`. */
+export async function withClients(
+  { contender: { checkout }, instance }: Trial,
+  count: number,
+  use: (dbs: readonly Db[]) => Promise<Figures>,
+) {
   if (checkout === undefined) throw new Error('this contender is not Quorate');
   const { connect } = await sdkOf(checkout);
   const url = `quorate://${instance.addressOf(await instance.leader())}`;

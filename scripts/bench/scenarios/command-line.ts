@@ -1,15 +1,18 @@
 /** Compares the processor time of `quorate get` with that of an empty Node.js program. */
-import { run } from '../../../test/support/engine/command.mjs';
-import { median } from '../../../test/support/trials/figures.mjs';
-import { commandLineOf } from '../checkout.mjs';
-import { keyOf } from '../keys.mjs';
+import { run } from '../../../test/support/engine/command.ts';
+import { median } from '../../../test/support/trials/figures.ts';
+import { commandLineOf } from '../checkout.ts';
+import { keyOf } from '../keys.ts';
+import type { Workload } from '../workloads.ts';
 
 const RUNS = 3;
 /** Prints the user and system time of a command in seconds. Node.js cannot read these for a child. */
 const TIMED = 'TIMEFORMAT="%3U %3S"; { time "$@" >/dev/null; } 2>&1';
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function commandLine({ contender: { checkout }, instance }) {
+export async function commandLine({
+  contender: { checkout },
+  instance,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   if (checkout === undefined) throw new Error('this contender is not Quorate');
   const endpoints = instance.servers.map((server) => instance.addressOf(server)).join(',');
   const empty = [];
@@ -21,8 +24,8 @@ export async function commandLine({ contender: { checkout }, instance }) {
   return { timesEmpty: median(get) / median(empty), commandCpuMs: median(get), emptyCpuMs: median(empty) };
 }
 
-/** @param {readonly string[]} args of Node.js */
-async function cpuMsOf(args) {
+/** @param args of Node.js */
+async function cpuMsOf(args: readonly string[]) {
   const printed = await run('bash', ['-c', TIMED, 'bash', process.execPath, ...args], {
     env: { LC_ALL: 'C' },
   });

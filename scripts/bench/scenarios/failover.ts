@@ -3,36 +3,40 @@
  * frozen, and finally stopped gracefully. Only the frozen leader keeps its connections open, as after a power
  * failure.
  */
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { epochMs, generate } from '../generator.mjs';
-import { keyOf } from '../keys.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import type { Server } from '../contenders/list.ts';
+import { epochMs, generate } from '../generator.ts';
+import { keyOf } from '../keys.ts';
+import type { Trial, Workload } from '../workloads.ts';
 
-/**
- * @typedef {import('../contenders/list.mjs').Server} Server
- * @typedef {object} Fault
- * @property {(leader: Server) => Promise<unknown>} inject
- * @property {(leader: Server) => void} repair
- * @property {number} firstKey differs between the faults, so that a node has a key only after it has caught
- *   up
- */
+export interface Fault {
+  inject: (leader: Server) => Promise<unknown>;
+  repair: (leader: Server) => void;
+  /**
+   * Differs between the faults, so that a node has a key only after it has caught
+   * up
+   */
+  firstKey: number;
+}
 
 const PER_SECOND = 200;
 const WAIT_TIMEOUT_MS = 60_000;
 /** How long puts are measured after the stopped leader has ended. */
 const AFTERWARDS_MS = 500;
 
-/** @type {Fault} */
-const KILL = { inject: (leader) => leader.kill9(), repair: (leader) => leader.launch(), firstKey: 1_000_000 };
-/** @type {Fault} */
-const FREEZE = {
+const KILL: Fault = {
+  inject: (leader) => leader.kill9(),
+  repair: (leader) => leader.launch(),
+  firstKey: 1_000_000,
+};
+const FREEZE: Fault = {
   inject: async (leader) => leader.pause(),
   repair: (leader) => leader.resume(),
   firstKey: 2_000_000,
 };
 const FIRST_KEY_OF_STOP = 3_000_000;
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function failover(trial) {
+export async function failover(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const killMs = await afterFault(trial, KILL);
   const freezeMs = await afterFault(trial, FREEZE);
   return { killMs, freezeMs, stopMs: await afterStop(trial) };
@@ -41,10 +45,8 @@ export async function failover(trial) {
 /**
  * Returns the time from a fault until the first later put is acknowledged. Waits until the node has caught up
  * again.
- * @param {import('../workloads.mjs').Trial} trial
- * @param {Fault} fault
  */
-async function afterFault(trial, { inject, repair, firstKey }) {
+async function afterFault(trial: Trial, { inject, repair, firstKey }: Fault) {
   const { leader, writer } = await begin(trial, firstKey);
   const failedAt = epochMs();
   const injected = inject(leader);
@@ -60,11 +62,8 @@ async function afterFault(trial, { inject, repair, firstKey }) {
   return ack.answeredAt - failedAt;
 }
 
-/**
- * Returns the longest time without a response after the signal.
- * @param {import('../workloads.mjs').Trial} trial
- */
-async function afterStop(trial) {
+/** Returns the longest time without a response after the signal. */
+async function afterStop(trial: Trial) {
   const { leader, writer } = await begin(trial, FIRST_KEY_OF_STOP);
   const stoppedAt = epochMs();
   await leader.stop();
@@ -75,17 +74,16 @@ async function afterStop(trial) {
   return Math.max(...times.slice(1).map((at, index) => at - (times[index] ?? at)));
 }
 
-/** @param {import('../workloads.mjs').Trial} trial @param {number} firstKey */
-async function begin({ contender, name, instance }, firstKey) {
+async function begin({ contender, name, instance }: Trial, firstKey: number) {
   const leader = await instance.leader();
   const followers = instance.servers.filter((server) => server.id !== leader.id);
   const targets = followers.map((server) => instance.addressOf(server));
-  const order = /** @type {const} */ ({
+  const order = {
     perSecond: PER_SECOND,
     keys: 'sequential',
     firstKey,
     tellAcks: true,
-  });
+  } as const;
   const writer = await generate(contender, name, targets, order);
   await writer.firstAck(0, WAIT_TIMEOUT_MS);
   return { leader, writer };

@@ -1,4 +1,5 @@
-import { etcdGenerator } from '../contenders/etcd.mjs';
+import { etcdGenerator } from '../contenders/etcd.ts';
+import type { Trial } from '../workloads.ts';
 
 /** Below etcd's default limit of 128 operations. */
 const TXN_PUTS = 100;
@@ -6,11 +7,8 @@ const TXN_PUTS = 100;
 const BATCH_KEYS = 100_000;
 const MAX_ATTEMPTS = 3;
 
-/**
- * Writes the first `count` keys, so that gets find a value and puts replace one.
- * @param {import('../workloads.mjs').Trial} trial @param {number} count
- */
-export async function fill(trial, count) {
+/** Writes the first `count` keys, so that gets find a value and puts replace one. */
+export async function fill(trial: Trial, count: number) {
   for (let firstKey = 0; firstKey < count; firstKey += BATCH_KEYS) {
     for (let attempt = 1; ; attempt += 1) {
       const { result } = await writeBatch(trial, firstKey, Math.min(BATCH_KEYS, count - firstKey));
@@ -21,10 +19,9 @@ export async function fill(trial, count) {
   }
 }
 
-/** @param {import('../workloads.mjs').Trial} trial @param {number} firstKey @param {number} count */
-async function writeBatch({ contender, generator, instance }, firstKey, count) {
+async function writeBatch({ contender, generator, instance }: Trial, firstKey: number, count: number) {
   const targets = [instance.addressOf(await instance.leader())];
-  const order = /** @type {const} */ ({ keys: 'sequential', firstKey, tls: instance.tls });
+  const order = { keys: 'sequential', firstKey, tls: instance.tls } as const;
   // Transactions take a fraction of the time, but only the generator in Go has them.
   return await generator.measure({ ...contender, generator: etcdGenerator }, targets, {
     ...order,

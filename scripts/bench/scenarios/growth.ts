@@ -2,24 +2,28 @@
  * Writes a million new keys in ten parts. Compares the speed of the last part with the first, and measures
  * memory and disk.
  */
-import { generate } from '../generator.mjs';
-import { keyOf } from '../keys.mjs';
-import { diskMib, peakRssMib } from '../processes.mjs';
-import { startAndAwaitKey } from './catch-up.mjs';
+import { generate } from '../generator.ts';
+import { keyOf } from '../keys.ts';
+import { diskMib, peakRssMib } from '../processes.ts';
+import type { Workload } from '../workloads.ts';
+import { startAndAwaitKey } from './catch-up.ts';
 
 const KEYS = 1_000_000;
 const PARTS = 10;
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function growth({ contender, name, instance, scale }) {
+export async function growth({
+  contender,
+  name,
+  instance,
+  scale,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const leader = await instance.leader();
   const follower = instance.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');
   const count = Math.ceil((KEYS * scale) / PARTS);
-  /** @type {number[]} */
-  const perSecond = [];
+  const perSecond: number[] = [];
   for (let part = 0; part < PARTS; part += 1) {
-    const order = /** @type {const} */ ({ keys: 'sequential', firstKey: part * count, count });
+    const order = { keys: 'sequential', firstKey: part * count, count } as const;
     const generator = await generate(contender, name, [instance.addressOf(leader)], order);
     const { result } = await generator.measured;
     if (result.failed > 0) throw new Error(`${result.failed} puts failed`);

@@ -1,7 +1,8 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.mjs';
+import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.ts';
+import type { Workload } from '../workloads.ts';
 
 const AFTER_START_MS = 3_000;
 const IDLE_MS = 10_000;
@@ -17,11 +18,8 @@ const LEASE_TTL_MS = 20_000;
 /** Time for the writes that follow the grant, such as etcd's delayed commit of its database. */
 const SETTLE_MS = 3_000;
 
-/**
- * Waits until the work that a load leaves behind has ended, and then measures a new window.
- * @type {import('../workloads.mjs').Workload['run']}
- */
-export async function idle({ instance, scale }) {
+/** Waits until the work that a load leaves behind has ended, and then measures a new window. */
+export async function idle({ instance, scale }: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const pids = instance.servers.map((server) => server.pid);
   const begunAt = performance.now();
   const samples = [];
@@ -35,10 +33,8 @@ export async function idle({ instance, scale }) {
   return { ...usage, anonymousMib: Math.max(...pids.map(anonymousRssMib)), settleSeconds };
 }
 
-/** @param {readonly { idleCpuMs: number, rssMib: number }[]} samples */
-function hasSettled(samples) {
-  /** @param {'idleCpuMs' | 'rssMib'} name */
-  const ratioOf = (name) => {
+function hasSettled(samples: readonly { idleCpuMs: number; rssMib: number }[]) {
+  const ratioOf = (name: 'idleCpuMs' | 'rssMib') => {
     const values = samples.slice(-STABLE_SAMPLES).map((sample) => sample[name]);
     return Math.max(...values) / Math.min(...values);
   };
@@ -49,8 +45,7 @@ function hasSettled(samples) {
   );
 }
 
-/** @param {readonly number[]} pids @param {number} windowMs */
-async function usageOf(pids, windowMs) {
+async function usageOf(pids: readonly number[], windowMs: number) {
   resetPeakRss(pids);
   const beforeMs = exactCpuMs(pids);
   const begunAt = performance.now();
@@ -61,21 +56,19 @@ async function usageOf(pids, windowMs) {
   };
 }
 
-/**
- * Measures a cluster that has just started, with the cost of that start.
- * @type {import('../workloads.mjs').Workload['run']}
- */
-export async function idleAfterStart({ instance }) {
+/** Measures a cluster that has just started, with the cost of that start. */
+export async function idleAfterStart({
+  instance,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const pids = instance.servers.map((server) => server.pid);
   const startCpuMs = exactCpuMs(pids);
   return { startCpuMs, ...(await usageOf(pids, AFTER_START_MS)) };
 }
 
-/**
- * Counts the bytes written during one lease's time, and scales them to a day.
- * @type {import('../workloads.mjs').Workload['run']}
- */
-export async function idleWithLease({ instance }) {
+/** Counts the bytes written during one lease's time, and scales them to a day. */
+export async function idleWithLease({
+  instance,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   if (instance.keepLease === undefined) throw new Error('this contender has no leases');
   const pids = instance.servers.map((server) => server.pid);
   const release = await instance.keepLease(LEASE_TTL_MS);

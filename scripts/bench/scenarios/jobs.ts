@@ -2,16 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Db } from 'quorate-kv';
 
-import { keyOf } from '../keys.mjs';
-import { cpuBetween, readCpu } from '../processes.mjs';
-import { withClients } from './clients.mjs';
-
-/**
- * @typedef {import('quorate-kv').Db} Db
- * @typedef {import('../workloads.mjs').Trial} Trial
- * @typedef {import('../workloads.mjs').Figures} Figures
- */
+import { keyOf } from '../keys.ts';
+import { cpuBetween, readCpu } from '../processes.ts';
+import type { Figures, Trial } from '../workloads.ts';
+import { withClients } from './clients.ts';
 
 const QUEUE = 'bench';
 /** The payload of each job, and the value of each put. */
@@ -28,13 +24,18 @@ const MAX_PICK_UP_MS = 30_000;
 
 /**
  * Compares the rate at which workers empty a queue with that of puts, of which each worker has one in flight.
- * @param {{ clients: number, concurrency: number }} workers @returns {(trial: Trial) => Promise<Figures>}
  */
-export function jobs({ clients, concurrency }) {
+export function jobs({
+  clients,
+  concurrency,
+}: {
+  clients: number;
+  concurrency: number;
+}): (trial: Trial) => Promise<Figures> {
   return (trial) =>
     withClients(trial, clients, async (dbs) => {
       let jobsPerSecond = GUESSED_JOBS_PER_SECOND;
-      const round = async (/** @type {number} */ windowMs) => {
+      const round = async (windowMs: number) => {
         jobsPerSecond = await drain(dbs, concurrency, Math.ceil((jobsPerSecond * windowMs) / 1_000));
         const putsPerSecond = await putFor(dbs, concurrency, windowMs);
         return { jobsPerSecond, putsPerSecond, jobsPerPut: jobsPerSecond / putsPerSecond };
@@ -52,13 +53,12 @@ export function jobs({ clients, concurrency }) {
  * Counts the reads and writes that the nodes answer for each job, including its push and the renewals of
  * leases. Each worker has a client of its own. A count needs no compiled code, so the warm-up only lets the
  * workers start.
- * @param {Trial} trial @returns {Promise<Figures>}
  */
-export function idleWorkers(trial) {
+export function idleWorkers(trial: Trial): Promise<Figures> {
   return withClients(trial, 1 + IDLE_WORKERS, async ([producer, ...dbs]) => {
     const stop = new AbortController();
     const handled = new EventEmitter();
-    const pushFor = async (/** @type {number} */ forMs) => {
+    const pushFor = async (forMs: number) => {
       let count = 0;
       for (const endAt = performance.now() + forMs; performance.now() < endAt; count += 1) {
         const signal = AbortSignal.timeout(MAX_PICK_UP_MS);
@@ -82,9 +82,8 @@ export function idleWorkers(trial) {
 /**
  * Fills the queue, lets the clients empty it, and returns the jobs a second. The time includes the start and
  * the end of the workers, but not the pushes.
- * @param {readonly Db[]} dbs @param {number} concurrency @param {number} count
  */
-async function drain(dbs, concurrency, count) {
+async function drain(dbs: readonly Db[], concurrency: number, count: number) {
   const queue = dbs[0]?.queue(QUEUE);
   for (let left = count; left > 0; left -= PUSHES_AT_ONCE) {
     await Promise.all(Array.from({ length: Math.min(left, PUSHES_AT_ONCE) }, async () => queue?.push(VALUE)));
@@ -105,20 +104,19 @@ async function drain(dbs, concurrency, count) {
   return (1_000 * count) / elapsedMs;
 }
 
-/**
- * @param {readonly Db[]} dbs
- * @param {() => void} handle
- * @param {{ concurrency: number, signal: AbortSignal }} options
- */
-async function work(dbs, handle, { concurrency, signal }) {
+async function work(
+  dbs: readonly Db[],
+  handle: () => void,
+  { concurrency, signal }: { concurrency: number; signal: AbortSignal },
+) {
   // Node.js warns about more than ten listeners of one signal.
   await Promise.all(
     dbs.map((db) => db.queue(QUEUE).work(handle, { concurrency, signal: AbortSignal.any([signal]) })),
   );
 }
 
-/** Returns the puts a second. @param {readonly Db[]} dbs @param {number} concurrency @param {number} forMs */
-async function putFor(dbs, concurrency, forMs) {
+/** Returns the puts a second. */
+async function putFor(dbs: readonly Db[], concurrency: number, forMs: number) {
   const lanes = dbs.flatMap((db) => Array.from({ length: concurrency }, () => db));
   const begunAt = performance.now();
   let count = 0;
@@ -130,8 +128,7 @@ async function putFor(dbs, concurrency, forMs) {
   return (1_000 * count) / (performance.now() - begunAt);
 }
 
-/** @param {Trial} trial */
-async function answeredRequests({ instance }) {
+async function answeredRequests({ instance }: Trial) {
   const pages = await Promise.all(
     instance.servers.map(async (server) =>
       (await fetch(`http://${instance.addressOf(server)}/metrics`)).text(),

@@ -1,18 +1,15 @@
 /** Times the steps that bring one node with a large store into service. It has no other clients. */
 import { rm, stat } from 'node:fs/promises';
 
-import { etcdGenerator } from '../contenders/etcd.mjs';
-import { keyOf, putsPerTxn, scattered } from '../keys.mjs';
-import { startAndAwaitKey } from './catch-up.mjs';
+import { etcdGenerator } from '../contenders/etcd.ts';
+import { keyOf, putsPerTxn, scattered } from '../keys.ts';
+import type { Workload } from '../workloads.ts';
+import { startAndAwaitKey } from './catch-up.ts';
 
 const TXNS_IN_FLIGHT = 8;
 const MIB = 2 ** 20;
 
-/**
- * @param {{ keys: number, valueBytes: number }} size
- * @returns {import('../workloads.mjs').Workload['run']}
- */
-export function largeStore({ keys, valueBytes }) {
+export function largeStore({ keys, valueBytes }: { keys: number; valueBytes: number }): Workload['run'] {
   return async ({ contender, generator, instance, scale }) => {
     const { backups } = instance;
     if (backups === undefined) throw new Error('this contender has no backups');
@@ -53,8 +50,7 @@ export function largeStore({ keys, valueBytes }) {
   };
 }
 
-/** @param {() => Promise<unknown>} work */
-async function secondsOf(work) {
+async function secondsOf(work: () => Promise<unknown>) {
   const begunAt = performance.now();
   await work();
   return (performance.now() - begunAt) / 1_000;

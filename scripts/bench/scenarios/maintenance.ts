@@ -6,37 +6,41 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { percentile } from '../../../test/support/trials/figures.mjs';
-import { ask } from '../contenders/etcd.mjs';
-import { COMMAND_TIMEOUT_MS } from '../contenders/servers.mjs';
-import { MAINTENANCE_PHASES } from '../figure-names.mjs';
-import { epochMs, generate } from '../generator.mjs';
-import { cpuBetween, readCpu } from '../processes.mjs';
-import { fill } from './fill.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import { percentile } from '../../../test/support/trials/figures.ts';
+import { ask } from '../contenders/etcd.ts';
+import type { Instance, Server } from '../contenders/list.ts';
+import { COMMAND_TIMEOUT_MS } from '../contenders/servers.ts';
+import { MAINTENANCE_PHASES } from '../figure-names.ts';
+import { epochMs, generate } from '../generator.ts';
+import type { Call } from '../load.ts';
+import { cpuBetween, readCpu } from '../processes.ts';
+import type { Figures, Workload } from '../workloads.ts';
+import { fill } from './fill.ts';
+
+export type Cluster = Instance & Required<Pick<Instance, 'backups' | 'members'>>;
+
+export type Roles = { leader: Server; follower: Server };
+
+export type Phase = (typeof MAINTENANCE_PHASES)[number]['phase'];
 
 /**
- * @typedef {import('../contenders/list.mjs').Server} Server
- * @typedef {import('../contenders/list.mjs').Instance} Instance
- * @typedef {Instance & Required<Pick<Instance, 'backups' | 'members'>>} Cluster
- * @typedef {{ leader: Server, follower: Server }} Roles
- * @typedef {(typeof MAINTENANCE_PHASES)[number]['phase']} Phase
- * @typedef {{ phase: Phase, begunAt: number, doneAt: number, endedAt: number }} Timing in milliseconds of the
- *   epoch. The procedure ends at `doneAt`, and the pause at `endedAt`
+ * In milliseconds of the
+ * epoch. The procedure ends at `doneAt`, and the pause at `endedAt`
  */
+export type Timing = { phase: Phase; begunAt: number; doneAt: number; endedAt: number };
 
 const KEYS = 500_000;
 /** etcd 3.5 truncates its log after this many entries. Until then, a new member would replay the whole log. */
 const ETCD_SNAPSHOT_COUNT = 100_000;
 /** The timeout is the default of `etcdctl`. */
-const LOAD = /** @type {const} */ ({ perSecond: 1_000, operation: 'get', putShare: 0.2, timeoutMs: 5_000 });
+const LOAD = { perSecond: 1_000, operation: 'get', putShare: 0.2, timeoutMs: 5_000 } as const;
 /** etcd rejects a membership change until its members have been connected for this long. */
 const ETCD_HEALTH_INTERVAL_MS = 5_000;
 /** Lets delayed calls end in their own phase, and keeps etcd's wait out of the next phase. */
 const PAUSE_MS = Math.max(LOAD.timeoutMs, ETCD_HEALTH_INTERVAL_MS) + 1_000;
 
-/** @type {Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unknown>>} */
-const PROCEDURES = {
+const PROCEDURES: Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unknown>> = {
   steady: () => Promise.resolve(),
   backup: (cluster, { follower }) => cluster.backups.save(follower, `${follower.dataDir}.backup`),
   async followerRestart(cluster, { follower }) {
@@ -58,8 +62,7 @@ const PROCEDURES = {
   },
 };
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function maintenance(trial) {
+export async function maintenance(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const { contender, name, instance, warmupMs, scale } = trial;
   const { servers, backups, members } = instance;
   if (backups === undefined || members === undefined) throw new Error('this contender has no maintenance');
@@ -90,10 +93,8 @@ export async function maintenance(trial) {
   }
 }
 
-/** @param {Cluster} cluster */
-async function runPhases(cluster) {
-  /** @type {Timing[]} */
-  const timings = [];
+async function runPhases(cluster: Cluster) {
+  const timings: Timing[] = [];
   let begunAt = epochMs();
   let nodes = await rolesIn(cluster);
   for (const { phase, about } of MAINTENANCE_PHASES) {
@@ -109,19 +110,15 @@ async function runPhases(cluster) {
   return timings;
 }
 
-/** @param {Cluster} cluster */
-async function rolesIn(cluster) {
+async function rolesIn(cluster: Cluster) {
   const leader = await cluster.leader();
   const follower = cluster.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');
   return { leader, follower };
 }
 
-/**
- * Waits until the node reports that it is a voter, and has then applied a new write.
- * @param {Cluster} cluster @param {Server} server
- */
-async function untilRejoined(cluster, server) {
+/** Waits until the node reports that it is a voter, and has then applied a new write. */
+async function untilRejoined(cluster: Cluster, server: Server) {
   await until(`${server.id} as a voter`, () => cluster.members.isVoter(server));
   const key = `marker-${randomUUID()}`;
   await until(`a put of ${key}`, async () => {
@@ -132,15 +129,12 @@ async function untilRejoined(cluster, server) {
   await until(`${server.id} with ${key}`, () => cluster.holds(server, key));
 }
 
-/** @param {string} what @param {() => Promise<boolean>} isMet */
-async function until(what, isMet) {
+async function until(what: string, isMet: () => Promise<boolean>) {
   await waitFor(what, async () => (await isMet()) || undefined, COMMAND_TIMEOUT_MS);
 }
 
-/** @param {readonly Timing[]} timings @param {readonly import('../load.mjs').Call[]} calls */
-function figuresOf(timings, calls) {
-  /** @type {import('../workloads.mjs').Figures} */
-  const figures = {};
+function figuresOf(timings: readonly Timing[], calls: readonly Call[]) {
+  const figures: Figures = {};
   for (const { phase, begunAt, doneAt, endedAt } of timings) {
     const ended = calls.filter((call) => call.endedAt >= begunAt && call.endedAt < endedAt);
     if (ended.length === 0) throw new Error(`no call ended in the phase ${phase}`);

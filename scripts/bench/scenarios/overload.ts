@@ -1,6 +1,8 @@
 /** Offers five times the load that the cluster can handle, from clients with a timeout of one second. */
-import { generate } from '../generator.mjs';
-import { peakRssMib } from '../processes.mjs';
+import { generate } from '../generator.ts';
+import type { Order } from '../load.ts';
+import { peakRssMib } from '../processes.ts';
+import type { Workload } from '../workloads.ts';
 
 const WARM_UP_MS = 4_000;
 const TIMES = 5;
@@ -16,12 +18,17 @@ const WAIT_TIMEOUT_MS = 60_000;
 /** A second client with a low rate. Its puts show when the cluster has recovered. */
 const STEADY_PER_SECOND = 50;
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function overload({ contender, name, instance, measureMs, scale }) {
+export async function overload({
+  contender,
+  name,
+  instance,
+  measureMs,
+  scale,
+}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   const leader = await instance.leader();
   const targets = [instance.addressOf(leader)];
   const pids = instance.servers.map((server) => server.pid);
-  const load = async (/** @type {Partial<import('../load.mjs').Order>} */ order) => {
+  const load = async (order: Partial<Order>) => {
     const generator = await generate(
       contender,
       name,

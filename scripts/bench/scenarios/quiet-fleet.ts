@@ -1,25 +1,29 @@
 /**
  * What a fleet of quiet clients costs, and how soon a change reaches all of them: without a fault, after a
  * SIGSTOP of the leader, and after a SIGKILL of the next leader.
- * @typedef {import('../contenders/list.mjs').Server} Server
- * @typedef {import('../contenders/list.mjs').Instance} Instance
- * @typedef {{ name: 'steady' | 'change' | 'freeze' | 'kill', leader: Server }} Phase
- * @typedef {<T>(phase: Phase, measure: () => Promise<T>) => Promise<T>} AroundPhase runs `measure`, for
- *   example under a profiler
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { figure } from '../../../test/support/trials/figures.mjs';
-import { EXPIRY_MS, Fleet } from '../fleet/fleet.mjs';
-import { epochMs } from '../generator.mjs';
-import { cpuBetween, readCpu, watchGibPerDay } from '../processes.mjs';
+import { figure } from '../../../test/support/trials/figures.ts';
+import type { Instance, Server } from '../contenders/list.ts';
+import { EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
+import { epochMs } from '../generator.ts';
+import { cpuBetween, readCpu, watchGibPerDay } from '../processes.ts';
+import type { Figures, Trial, Workload } from '../workloads.ts';
+
+export type Phase = { name: 'steady' | 'change' | 'freeze' | 'kill'; leader: Server };
+
+/**
+ * Runs `measure`, for
+ * example under a profiler
+ */
+export type AroundPhase = <T>(phase: Phase, measure: () => Promise<T>) => Promise<T>;
 
 const CHANGE_TIMEOUT_MS = 30_000;
 /** Time for the resumed node to step down and catch up, and for the clients to reconnect to it. */
 const RESUME_MS = 12_000;
 
-/** @param {number} clients @returns {import('../workloads.mjs').Workload['run']} */
-export function quietFleet(clients) {
+export function quietFleet(clients: number): Workload['run'] {
   return async (trial) => {
     const { contender, instance, scale } = trial;
     return await Fleet.run(
@@ -34,26 +38,19 @@ export function quietFleet(clients) {
   };
 }
 
-/**
- * Also logs each phase, because the figures give only the totals of losses and deletions.
- * @param {Fleet} fleet
- * @param {Pick<import('../workloads.mjs').Trial, 'instance' | 'warmupMs' | 'measureMs'>} trial
- * @param {AroundPhase} [around] @returns {Promise<import('../workloads.mjs').Figures>}
- */
+/** Also logs each phase, because the figures give only the totals of losses and deletions. */
 export async function measureFleet(
-  fleet,
-  { instance, warmupMs, measureMs },
-  around = (_, measure) => measure(),
-) {
-  /** @param {Phase['name']} name @param {Server} leader @param {() => unknown} [fault] */
-  const changeAfter = (name, leader, fault) =>
+  fleet: Fleet,
+  { instance, warmupMs, measureMs }: Pick<Trial, 'instance' | 'warmupMs' | 'measureMs'>,
+  around: AroundPhase = (_, measure) => measure(),
+): Promise<Figures> {
+  const changeAfter = (name: Phase['name'], leader: Server, fault?: () => unknown) =>
     around({ name, leader }, async () => {
       const since = epochMs();
       void fault?.();
       return { name, since, ...(await fleet.change(since, CHANGE_TIMEOUT_MS)) };
     });
-  /** @param {Awaited<ReturnType<typeof changeAfter>>} result */
-  const log = ({ name, writtenMs, reachedMs, missed }) => {
+  const log = ({ name, writtenMs, reachedMs, missed }: Awaited<ReturnType<typeof changeAfter>>) => {
     const times = `written after ${figure(writtenMs)} ms, received after ${figure(reachedMs)} ms, ${missed} missed`;
     process.stderr.write(
       `  ${name}: ${times}; so far ${fleet.losses} possible losses, ${fleet.deleted} deleted\n`,
@@ -94,8 +91,7 @@ export async function measureFleet(
   };
 }
 
-/** @param {Fleet} fleet @param {Instance} instance @param {Server} leader @param {number} measureMs */
-async function steadyCosts(fleet, { servers }, leader, measureMs) {
+async function steadyCosts(fleet: Fleet, { servers }: Instance, leader: Server, measureMs: number) {
   const pids = [...servers, ...fleet.processes].map(({ pid }) => pid);
   const gibPerDay = watchGibPerDay(servers.filter(({ id }) => id !== leader.id).map(({ pid }) => pid));
   const before = readCpu(pids, fleet.observer.pid);
@@ -103,8 +99,7 @@ async function steadyCosts(fleet, { servers }, leader, measureMs) {
   await sleep(measureMs);
   const { serverMs: eachMs, othersPercent } = cpuBetween(before, readCpu(pids, fleet.observer.pid));
   const elapsedMs = performance.now() - begunAt;
-  const percentOf = (/** @type {readonly number[]} */ times) =>
-    (100 * times.reduce((sum, ms) => sum + ms, 0)) / elapsedMs;
+  const percentOf = (times: readonly number[]) => (100 * times.reduce((sum, ms) => sum + ms, 0)) / elapsedMs;
   return {
     nodesCpuPercent: percentOf(eachMs.slice(0, servers.length)),
     clientsCpuPercent: percentOf(eachMs.slice(servers.length)),
@@ -113,7 +108,7 @@ async function steadyCosts(fleet, { servers }, leader, measureMs) {
   };
 }
 
-/** @param {number} faultAt see `epochMs` */
-async function untilExpiry(faultAt) {
+/** @param faultAt see `epochMs` */
+async function untilExpiry(faultAt: number) {
   await sleep(Math.max(0, faultAt + EXPIRY_MS - epochMs()));
 }

@@ -2,14 +2,14 @@
  * A closed loop against the leader, or against all nodes for local reads: the best case for each contender.
  * Some workloads use the followers instead.
  */
-import { EARLY_MS } from '../generator.mjs';
-import { peakRssMib, resetPeakRss } from '../processes.mjs';
 
-/**
- * @param {Partial<import('../load.mjs').Order> & { through?: 'followers' }} options
- * @returns {import('../workloads.mjs').Workload['run']}
- */
-export function requests({ through, ...order }) {
+import type { Instance, Server } from '../contenders/list.ts';
+import { EARLY_MS } from '../generator.ts';
+import type { Order, Result } from '../load.ts';
+import { peakRssMib, resetPeakRss } from '../processes.ts';
+import type { Workload } from '../workloads.ts';
+
+export function requests({ through, ...order }: Partial<Order> & { through?: 'followers' }): Workload['run'] {
   return async ({ contender, generator, instance, warmupMs, measureMs }) => {
     const leader = await instance.leader();
     const followers = instance.servers.filter((server) => server.id !== leader.id);
@@ -41,8 +41,7 @@ export function requests({ through, ...order }) {
   };
 }
 
-/** @param {import('../load.mjs').Result} result @param {number} watchers */
-function heard({ seconds, done, events, delayP50Ms, delayP99Ms }, watchers) {
+function heard({ seconds, done, events, delayP50Ms, delayP99Ms }: Result, watchers: number) {
   return {
     eventsPerSecond: events / seconds,
     delayP50Ms,
@@ -51,13 +50,12 @@ function heard({ seconds, done, events, delayP50Ms, delayP99Ms }, watchers) {
   };
 }
 
-/**
- * The largest memory of the servers.
- * @param {readonly import('../contenders/list.mjs').Server[]} servers
- * @param {'leaderRssMib' | 'followerRssMib'} figure
- * @param {import('../contenders/list.mjs').Instance} instance
- */
-export function rssOf(servers, figure, instance) {
+/** The largest memory of the servers. */
+export function rssOf(
+  servers: readonly Server[],
+  figure: 'leaderRssMib' | 'followerRssMib',
+  instance: Instance,
+) {
   const living = servers.filter((server) => instance.servers.includes(server));
   return living.length === 0 ? {} : { [figure]: Math.max(...peakRssMib(living.map((server) => server.pid))) };
 }

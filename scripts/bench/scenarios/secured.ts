@@ -2,17 +2,17 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 
-import { FORBIDDEN_KEY, readTlsFiles } from '../contenders/certificates.mjs';
-import { generate } from '../generator.mjs';
+import { FORBIDDEN_KEY, readTlsFiles } from '../contenders/certificates.ts';
+import { generate } from '../generator.ts';
+import type { Trial } from '../workloads.ts';
 
 const TIMEOUT_MS = 10_000;
 
-/** @param {import('../workloads.mjs').Trial} trial */
-export async function assertSecured({ contender, name, instance }) {
+export async function assertSecured({ contender, name, instance }: Trial) {
   const { tls } = instance;
   if (tls === undefined) throw new Error('the cluster does not use TLS');
   const leader = await instance.leader();
-  for (const operation of /** @type {const} */ (['put', 'get'])) {
+  for (const operation of ['put', 'get'] as const) {
     const generator = await generate(contender, name, [instance.addressOf(leader)], {
       tls,
       operation,
@@ -29,8 +29,8 @@ export async function assertSecured({ contender, name, instance }) {
   await assertCertificateRequired(leader.ports?.[0], tls);
 }
 
-/** @param {number | undefined} port @param {string} tls the directory with the CA's certificate */
-async function assertCertificateRequired(port, tls) {
+/** @param tls the directory with the CA's certificate */
+async function assertCertificateRequired(port: number | undefined, tls: string) {
   const socket = connect({ host: '127.0.0.1', port, ca: readTlsFiles(tls).ca }).resume();
   const outcome = await once(socket, 'close', { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(
     () => 'closed without a TLS alert',

@@ -5,9 +5,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { median, percentile } from '../../../test/support/trials/figures.mjs';
-import { setFsyncDelay } from '../contenders/delay-fsync.mjs';
-import { epochMs, generate } from '../generator.mjs';
+import { median, percentile } from '../../../test/support/trials/figures.ts';
+import { setFsyncDelay } from '../contenders/delay-fsync.ts';
+import type { Ack } from '../generator.ts';
+import { epochMs, generate } from '../generator.ts';
+import type { Workload } from '../workloads.ts';
 
 const PER_SECOND = 30;
 const TIMEOUT_MS = 10_000;
@@ -19,8 +21,7 @@ const SLOW_SECONDS = 20;
 const RECOVERED_SECONDS = 3;
 const FINAL_SECONDS = 5;
 
-/** @param {number} delayMs @returns {import('../workloads.mjs').Workload['run']} */
-export function slowLeader(delayMs) {
+export function slowLeader(delayMs: number): Workload['run'] {
   return async ({ contender, name, instance, warmupMs }) => {
     const targets = instance.servers.map((server) => instance.addressOf(server));
     const writer = await generate(
@@ -57,8 +58,8 @@ export function slowLeader(delayMs) {
   };
 }
 
-/** Returns -1 if latency does not recover. @param {readonly number[][]} seconds @param {number} limitMs */
-function firstRecoveredSecond(seconds, limitMs) {
+/** Returns -1 if latency does not recover. */
+function firstRecoveredSecond(seconds: readonly number[][], limitMs: number) {
   const isFast = seconds.map((each) => median(each) <= limitMs);
   return isFast.findIndex(
     (_, at) => isFast.slice(at, at + RECOVERED_SECONDS).filter(Boolean).length === RECOVERED_SECONDS,
@@ -68,9 +69,8 @@ function firstRecoveredSecond(seconds, limitMs) {
 /**
  * Returns the latencies of the puts that began in a window. A put that was not acknowledged counts as the
  * timeout.
- * @param {readonly import('../generator.mjs').Ack[]} acks @param {number} fromMs @param {number} seconds
  */
-function latenciesMs(acks, fromMs, seconds) {
+function latenciesMs(acks: readonly Ack[], fromMs: number, seconds: number) {
   const measured = acks
     .filter(({ begunAt }) => begunAt >= fromMs && begunAt < fromMs + seconds * 1_000)
     .map(({ begunAt, answeredAt }) => answeredAt - begunAt);

@@ -1,18 +1,19 @@
 /** Measures how much of its rate a client keeps during a backup, and while a follower catches up. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Db } from 'quorate-kv';
 
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { keyChooser, keyOf } from '../keys.mjs';
-import { MISSED_PUTS, startAndAwaitKey, WAIT_TIMEOUT_MS } from './catch-up.mjs';
-import { withClients } from './clients.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import { keyChooser, keyOf } from '../keys.ts';
+import type { Trial, Workload } from '../workloads.ts';
+import { MISSED_PUTS, startAndAwaitKey, WAIT_TIMEOUT_MS } from './catch-up.ts';
+import { withClients } from './clients.ts';
 
 const PUTS_IN_FLIGHT = 64;
 const VALUES = Array.from({ length: PUTS_IN_FLIGHT }, () => new Uint8Array(randomBytes(256)));
 const LAST_MISSED_KEY = 'last-missed';
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export function putsDuringTransfers(trial) {
+export function putsDuringTransfers(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
   return withClients(trial, 1, async ([db]) => {
     if (db === undefined) throw new Error('there is no client');
     const stop = new AbortController();
@@ -40,17 +41,12 @@ export function putsDuringTransfers(trial) {
   });
 }
 
-/**
- * @param {import('../workloads.mjs').Trial} trial
- * @param {import('quorate-kv').Db} db
- * @param {() => number} countPuts
- */
-async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
+async function measureTransfers({ instance, measureMs, scale }: Trial, db: Db, countPuts: () => number) {
   const { backups, servers } = instance;
   const leader = await instance.leader();
   const follower = servers.find((server) => server.id !== leader.id);
   if (follower === undefined || backups === undefined) throw new Error('a follower and backups are needed');
-  const during = async (/** @type {() => Promise<unknown>} */ work) => {
+  const during = async (work: () => Promise<unknown>) => {
     const before = countPuts();
     const begunAt = performance.now();
     await work();

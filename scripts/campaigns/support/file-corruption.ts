@@ -6,18 +6,25 @@ import { createHash, randomBytes } from 'node:crypto';
 import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/**
- * @typedef {import('../../../src/storage/index.ts').LogStore} LogStore
- * @typedef {import('../../../src/raft/contract/entry.ts').Entry} Entry
- * @typedef {{ readonly writes: number, readonly digests: ReadonlyMap<number, string>, readonly snapshots:
- *   ReadonlyMap<string, string> }} Found
- * @typedef {(count: number) => number} Draw below `count`
- * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw)
- *   => Promise<void> }} Corruption
- */
+import type { Entry } from '../../../src/raft/contract/entry.ts';
+import type { LogStore } from '../../../src/storage/index.ts';
 
-/** @template T @param {string} name @returns {Promise<T>} */
-const built = async (name) => await import(new URL(`../../../dist/${name}`, import.meta.url).href);
+export type Found = {
+  readonly writes: number;
+  readonly digests: ReadonlyMap<number, string>;
+  readonly snapshots: ReadonlyMap<string, string>;
+};
+
+/** Below `count` */
+export type Draw = (count: number) => number;
+
+export type Corruption = {
+  readonly name: string;
+  readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void>;
+};
+
+const built = async <T>(name: string): Promise<T> =>
+  await import(new URL(`../../../dist/${name}`, import.meta.url).href);
 
 /**
  * The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss.
@@ -25,8 +32,7 @@ const built = async (name) => await import(new URL(`../../../dist/${name}`, impo
 const WINDOW_WRITES = 2;
 const REJECTIONS = ['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'];
 
-/** @type {readonly Corruption[]} */
-const CORRUPTIONS = [
+const CORRUPTIONS: readonly Corruption[] = [
   ...Array.from({ length: 6 }, () => ({ name: 'a flipped bit', inflict: flip })),
   {
     name: 'a cut file',
@@ -39,15 +45,23 @@ const CORRUPTIONS = [
 /**
  * Applies each corruption to a fresh copy, and returns how often each outcome occurred. An outcome that
  * begins with WRONG violates a guarantee.
- * @param {{ readonly dir: string, readonly id: string, readonly isClosed: boolean, readonly times: number,
- *   readonly seed: string }} plan
- * @returns {Promise<ReadonlyMap<string, number>>}
  */
-export async function corruptFiles({ dir, id, isClosed, times, seed }) {
+export async function corruptFiles({
+  dir,
+  id,
+  isClosed,
+  times,
+  seed,
+}: {
+  readonly dir: string;
+  readonly id: string;
+  readonly isClosed: boolean;
+  readonly times: number;
+  readonly seed: string;
+}): Promise<ReadonlyMap<string, number>> {
   const before = await inCopy(dir, async (copy) => await look(copy, id));
   const files = await filesIn(dir);
-  /** @type {Map<string, number>} */
-  const outcomes = new Map();
+  const outcomes: Map<string, number> = new Map();
   for (let time = 0; time < times; time += 1) {
     const draw = dice(`${seed} ${time}`);
     const corruption = CORRUPTIONS[draw(CORRUPTIONS.length)];
@@ -66,16 +80,8 @@ export async function corruptFiles({ dir, id, isClosed, times, seed }) {
   return outcomes;
 }
 
-/**
- * @param {string} copy
- * @param {string} id
- * @param {Found} before
- * @param {number} maxLost
- * @returns {Promise<string>}
- */
-async function classify(copy, id, before, maxLost) {
-  /** @type {typeof import('../../../src/wire/errors.ts')} */
-  const { QuorateError } = await built('wire/errors.js');
+async function classify(copy: string, id: string, before: Found, maxLost: number): Promise<string> {
+  const { QuorateError }: typeof import('../../../src/wire/errors.ts') = await built('wire/errors.js');
   try {
     const after = await look(copy, id);
     const lost = before.writes - after.writes;
@@ -98,25 +104,20 @@ async function classify(copy, id, before, maxLost) {
   }
 }
 
-/** @param {number} delayMs @param {() => void} task */
-function schedule(delayMs, task) {
+function schedule(delayMs: number, task: () => void) {
   const timer = setTimeout(task, delayMs);
   return () => clearTimeout(timer);
 }
 
-/**
- * Reads everything that a node reads when it starts. @param {string} dir @param {string} id @returns
- * {Promise<Found>}
- */
-async function look(dir, id) {
-  /** @type {typeof import('../../../src/storage/index.ts')} */
-  const { openDataDirectory } = await built('storage/index.js');
+/** Reads everything that a node reads when it starts. */
+async function look(dir: string, id: string): Promise<Found> {
+  const { openDataDirectory }: typeof import('../../../src/storage/index.ts') =
+    await built('storage/index.js');
   const directory = await openDataDirectory({ path: dir, nodeId: id, randomBytes, schedule });
   try {
     const log = await directory.openLog({ voters: [], outgoing: [], learners: [] });
     const { snapshots } = directory;
-    /** @type {Map<string, string>} */
-    const chunks = new Map();
+    const chunks: Map<string, string> = new Map();
     for (const { id: name, chunks: crcs } of snapshots.manifests) {
       for (const chunk of crcs.keys()) {
         const bytes = await snapshots.read(name, chunk).catch(() => null);
@@ -131,8 +132,7 @@ async function look(dir, id) {
   }
 }
 
-/** @param {LogStore} log @returns {Promise<readonly Entry[]>} */
-function readAll(log) {
+function readAll(log: LogStore): Promise<readonly Entry[]> {
   return new Promise((resolve, reject) => {
     log.read(log.baseIndex + 1, log.recovered.last.index, Infinity, (error, entries) => {
       if (error === null) resolve(entries);
@@ -141,8 +141,7 @@ function readAll(log) {
   });
 }
 
-/** @param {string} file @param {readonly string[]} _ @param {Draw} draw */
-async function flip(file, _, draw) {
+async function flip(file: string, _: readonly string[], draw: Draw) {
   const bytes = await readFile(file);
   if (bytes.length === 0) return;
   const at = draw(bytes.length);
@@ -150,8 +149,7 @@ async function flip(file, _, draw) {
   await writeFile(file, bytes);
 }
 
-/** @param {string} file @param {readonly string[]} others @param {Draw} draw */
-async function swap(file, others, draw) {
+async function swap(file: string, others: readonly string[], draw: Draw) {
   const other = others[draw(others.length)];
   if (other === undefined) return;
   await rename(file, `${file}.aside`);
@@ -159,12 +157,8 @@ async function swap(file, others, draw) {
   await rename(`${file}.aside`, other);
 }
 
-/**
- * All files except LevelDB's lock and its info log.
- * @param {string} dir
- * @returns {Promise<readonly string[]>}
- */
-async function filesIn(dir) {
+/** All files except LevelDB's lock and its info log. */
+async function filesIn(dir: string): Promise<readonly string[]> {
   const found = await readdir(dir, { recursive: true, withFileTypes: true });
   return found
     .filter((each) => each.isFile() && !each.name.startsWith('LO'))
@@ -172,8 +166,7 @@ async function filesIn(dir) {
     .toSorted();
 }
 
-/** @template T @param {string} dir @param {(copy: string) => Promise<T>} use @returns {Promise<T>} */
-async function inCopy(dir, use) {
+async function inCopy<T>(dir: string, use: (copy: string) => Promise<T>): Promise<T> {
   const copy = await mkdtemp(`${dir}-`);
   try {
     await cp(dir, copy, { recursive: true });
@@ -183,8 +176,8 @@ async function inCopy(dir, use) {
   }
 }
 
-/** Returns the same sequence for the same seed. @param {string} seed @returns {Draw} */
-function dice(seed) {
+/** Returns the same sequence for the same seed. */
+function dice(seed: string): Draw {
   let drawn = 0;
   return (count) => {
     drawn += 1;
@@ -192,7 +185,6 @@ function dice(seed) {
   };
 }
 
-/** @param {string | Uint8Array} bytes */
-function digestOf(bytes) {
+function digestOf(bytes: string | Uint8Array) {
   return createHash('sha256').update(bytes).digest('hex');
 }

@@ -5,24 +5,20 @@ import { cp, mkdir, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { attempt } from '../../../test/support/engine/command.mjs';
-import { COMPILER, howToInstall, provide } from '../../../test/support/engine/system-packages.mjs';
-import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
-import { provideNode } from '../../../test/support/programs/conda-programs.mjs';
-import { buildGoProgram, GO } from '../../../test/support/programs/go-programs.mjs';
-import { installPackages } from '../../../test/support/programs/npm-packages.mjs';
+import type { RunOptions } from '../../../test/faults/soak/ordinary/results.ts';
+import { attempt } from '../../../test/support/engine/command.ts';
+import { COMPILER, howToInstall, provide } from '../../../test/support/engine/system-packages.ts';
+import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
+import { provideNode } from '../../../test/support/programs/conda-programs.ts';
+import { buildGoProgram, GO } from '../../../test/support/programs/go-programs.ts';
+import { installPackages } from '../../../test/support/programs/npm-packages.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const NODE_VERSION = '24';
 const RUN = 'test/faults/soak/ordinary';
 
-/**
- * Returns the exit code.
- * @param {Omit<import('../../../test/faults/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>}
- *   options
- * @returns {Promise<number>}
- */
-export async function runOrdinaryUse(options) {
+/** Returns the exit code. */
+export async function runOrdinaryUse(options: Omit<RunOptions, 'commit' | 'goProgram'>): Promise<number> {
   await mkdir(options.out, { recursive: true });
   if ((await readdir(options.out)).length > 0) {
     throw new Error(`${options.out} is not empty: name another --out`);
@@ -46,11 +42,8 @@ export async function runOrdinaryUse(options) {
   }
 }
 
-/**
- * Nodes restart for hours, so they use a copy that a build or a checkout does not change.
- * @param {string} copy
- */
-async function copyProject(copy) {
+/** Nodes restart for hours, so they use a copy that a build or a checkout does not change. */
+async function copyProject(copy: string) {
   for (const name of ['package.json', 'dist', 'src', 'test/support', 'examples/stores']) {
     await cp(path.join(ROOT, name), path.join(copy, name), {
       recursive: true,

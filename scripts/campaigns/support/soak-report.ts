@@ -1,14 +1,11 @@
 /** Adds up the results of all scenarios of a soak run (test/faults/soak/soak-result.ts). */
+import type { SoakResult } from '../../../test/faults/soak/soak-result.ts';
 
-/**
- * @typedef {import('../../../test/faults/soak/soak-result.ts').SoakResult} SoakResult
- * @typedef {ReturnType<typeof reportOf>} SoakReport
- */
+export type SoakReport = ReturnType<typeof reportOf>;
 
 const GAPS_SHOWN = 5;
 
-/** @param {readonly SoakResult[]} accounts */
-export function reportOf(accounts) {
+export function reportOf(accounts: readonly SoakResult[]) {
   return {
     writtenAt: new Date().toISOString(),
     scenarios: accounts.length,
@@ -35,8 +32,7 @@ export function reportOf(accounts) {
   };
 }
 
-/** @param {SoakReport} report */
-export function tableOf(report) {
+export function tableOf(report: SoakReport) {
   const faults = Object.entries(report.faults).map(
     ([kind, { made, shown }]) => `  ${kind.padEnd(36)} ${pad(made)} ${pad(shown)}`,
   );
@@ -61,10 +57,8 @@ export function tableOf(report) {
   ].join('\n');
 }
 
-/** @param {readonly SoakResult[]} accounts */
-function faultsOf(accounts) {
-  /** @type {Record<string, { made: number, shown: number }>} */
-  const faults = {};
+function faultsOf(accounts: readonly SoakResult[]) {
+  const faults: Record<string, { made: number; shown: number }> = {};
   for (const [kind, { made, shown }] of accounts.flatMap((each) => Object.entries(each.faults))) {
     const counted = (faults[kind] ??= { made: 0, shown: 0 });
     counted.made += made;
@@ -73,27 +67,22 @@ function faultsOf(accounts) {
   return Object.fromEntries(Object.entries(faults).toSorted(([a], [b]) => a.localeCompare(b)));
 }
 
-/** @template T @param {readonly T[]} items @param {(item: T) => string} name */
-function countBy(items, name) {
-  /** @type {Record<string, number>} */
-  const counts = {};
+function countBy<T>(items: readonly T[], name: (item: T) => string) {
+  const counts: Record<string, number> = {};
   for (const item of items) counts[name(item)] = (counts[name(item)] ?? 0) + 1;
   return counts;
 }
 
-/** @param {Readonly<Record<string, number>>} counts */
-function inWords(counts) {
+function inWords(counts: Readonly<Record<string, number>>) {
   return Object.entries(counts)
     .map(([name, count]) => `${count} of ${name}`)
     .join('; ');
 }
 
-/** @template T @param {readonly T[]} items @param {(item: T) => number} number */
-function sum(items, number) {
+function sum<T>(items: readonly T[], number: (item: T) => number) {
   return items.reduce((total, item) => total + number(item), 0);
 }
 
-/** @param {number} number */
-function pad(number) {
+function pad(number: number) {
   return String(number).padStart(6);
 }

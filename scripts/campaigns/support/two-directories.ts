@@ -1,10 +1,10 @@
 import { cp } from 'node:fs/promises';
 import { connect } from 'quorate-kv';
 
-import { Cluster } from '../../../test/support/harness/cluster.mjs';
-import { waitFor } from '../../../test/support/harness/wait-for.mjs';
+import { Cluster } from '../../../test/support/harness/cluster.ts';
+import { waitFor } from '../../../test/support/harness/wait-for.ts';
 
-/** @typedef {{ readonly dir: string, readonly id: string, readonly isClosed: boolean }} LeftDirectory */
+export type LeftDirectory = { readonly dir: string; readonly id: string; readonly isClosed: boolean };
 
 /** Enough for snapshots, a trimmed log, and LevelDB tables in addition to its log. */
 const PUTS = 1_500;
@@ -15,9 +15,8 @@ const VALUE = 'x'.repeat(400);
 /**
  * Provides two data directories of a node, one after a kill under load and one after a later stop. They are
  * deleted afterwards.
- * @param {(directories: readonly LeftDirectory[]) => Promise<void>} use
  */
-export async function withTwoDirectories(use) {
+export async function withTwoDirectories(use: (directories: readonly LeftDirectory[]) => Promise<void>) {
   const args = ['--snapshot-log-bytes', '131072'];
   const cluster = await Cluster.plan({ name: 'corruption', nodes: 1, args });
   try {

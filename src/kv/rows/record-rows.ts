@@ -6,7 +6,7 @@
  * Each page has two side arrays: the block number of each row's value (value-blocks.ts), and each row's key.
  * The key strings are shared with `OrderedKeys`, so no key is in memory twice.
  *
- * Measured against one object and one Uint8Array per record (scripts/bench/kv.mjs, 16 B keys, 256 B values):
+ * Measured against one object and one Uint8Array per record (scripts/bench/kv.ts, 16 B keys, 256 B values):
  * a key takes 94 B of heap instead of 298 B, and 430 B of memory instead of 570 B. A full collection with two
  * million keys takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 
 import { DATA_DIRECTORY } from '../../../src/testing/containers/node-command.ts';
 import type { Pod, PodOptions } from '../../../src/testing/containers/pod.ts';
-import { run } from '../../support/engine/command.mjs';
+import { run } from '../../support/engine/command.ts';
 
 /** The mount point of the repository's test directory in a host. */
 const TESTS = '/test';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import * as v from 'valibot';
 
 import type { Cluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { startProgram } from './program.ts';
 

@@ -6,8 +6,8 @@ import { onTestFailed } from 'vitest';
 
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import type { Cluster } from '../../support/cluster.ts';
-import { freePorts } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freePorts } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { startProgram } from './program.ts';
 
 export interface Nginx extends AsyncDisposable {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { copyFiles, programFiles } from '../../../src/testing/containers/image-files.ts';
-import { run } from '../../support/engine/command.mjs';
-import { findProgram } from '../../support/engine/system-packages.mjs';
+import { run } from '../../support/engine/command.ts';
+import { findProgram } from '../../support/engine/system-packages.ts';
 
 /**
  * Makes a stand-in for the official Node image from this machine's programs. Its npm uses this machine's

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
+import { findProgram } from '../../support/engine/system-packages.ts';
+import { Leftovers } from '../../support/harness/leftovers.ts';
 
 /** A program that runs until it is disposed of. */
 export interface Program extends AsyncDisposable {

@@ -4,11 +4,11 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { run } from '../../support/engine/command.mjs';
-import { freePorts } from '../../support/harness/free-ports.mjs';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { provideNode } from '../../support/programs/conda-programs.mjs';
+import { run } from '../../support/engine/command.ts';
+import { freePorts } from '../../support/harness/free-ports.ts';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { provideNode } from '../../support/programs/conda-programs.ts';
 
 const TOOLS = ['npm@latest', 'pnpm@latest', '@yarnpkg/cli-dist@latest', 'verdaccio@latest'];
 

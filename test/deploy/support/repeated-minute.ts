@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import type { Cluster } from '../../support/cluster.ts';
-import { CommandFailed, run } from '../../support/engine/command.mjs';
+import { CommandFailed, run } from '../../support/engine/command.ts';
 
 const MINUTES = 45;
 /** Counters, and the size of the store. Every other series keeps its last value. */

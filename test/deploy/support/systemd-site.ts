@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { programFiles } from '../../../src/testing/containers/image-files.ts';
-import { LABEL } from '../../support/engine/cleanup.mjs';
-import { attempt, run } from '../../support/engine/command.mjs';
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { packServer } from '../../support/versions/server-archive.mjs';
+import { LABEL } from '../../support/engine/cleanup.ts';
+import { attempt, run } from '../../support/engine/command.ts';
+import { findProgram } from '../../support/engine/system-packages.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { packServer } from '../../support/versions/server-archive.ts';
 
 const TERMINAL = 'terminal';
 /** Units of this machine that would change its kernel or disks. The container's targets do not start them. */

@@ -11,8 +11,8 @@ import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { EmptyMessage } from '../../../src/etcd/schema/cluster.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { Random } from '../../support/random.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { Random } from '../../support/random.ts';
 import {
   type Comparison,
   comparable,

@@ -2,7 +2,7 @@
 
 import { MessageType, type NamedField } from '../../../src/etcd/protobuf/message.ts';
 import * as types from '../../../src/etcd/protobuf/types.ts';
-import type { Random } from '../../support/random.mjs';
+import type { Random } from '../../support/random.ts';
 import { bytes } from '../support/requests.ts';
 
 /** A request in which 64-bit numbers are bigints and enums are numbers, so that it can hold any value. */

@@ -3,7 +3,7 @@ import { Event } from '../../../src/etcd/schema/kv.ts';
 import type { WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import type { EtcdConnection, Stream } from '../../support/etcd/connection.ts';
 import { WATCH } from '../../support/etcd/methods.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { exact, type Fields } from './requests.ts';
 
 /**

@@ -10,8 +10,8 @@ import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
 import packageJson from '../../../package.json' with { type: 'json' };
-import { run } from '../../support/engine/command.mjs';
-import { HELM, provideFromConda } from '../../support/programs/conda-programs.mjs';
+import { run } from '../../support/engine/command.ts';
+import { HELM, provideFromConda } from '../../support/programs/conda-programs.ts';
 
 const CHART = path.resolve(import.meta.dirname, '../../../cluster/helm');
 const RULES = path.join(CHART, '../prometheus/quorate.rules.yml');

@@ -13,9 +13,9 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 
 import packageJson from '../../../package.json' with { type: 'json' };
-import { linesOf } from '../../support/engine/command.mjs';
-import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { linesOf } from '../../support/engine/command.ts';
+import type { SupervisedProcess } from '../../support/harness/supervised-process.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';

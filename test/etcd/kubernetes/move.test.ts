@@ -11,9 +11,9 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 
-import { run } from '../../support/engine/command.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { etcdToCompareAccess } from '../../support/programs/newest-etcd.mjs';
+import { run } from '../../support/engine/command.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { etcdToCompareAccess } from '../../support/programs/newest-etcd.ts';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ApiLoad } from './support/api-load.ts';

@@ -9,7 +9,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, expect } from 'vitest';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { milliseconds, report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { ApiLoad } from './support/api-load.ts';

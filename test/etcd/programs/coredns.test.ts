@@ -7,7 +7,7 @@ import path from 'node:path';
 import { expect } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { freePorts } from '../../support/harness/free-ports.mjs';
+import { freePorts } from '../../support/harness/free-ports.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { ROOT } from '../../tidy/repository.ts';
 import { pathOf, startProgram, workThroughKills } from './support.ts';

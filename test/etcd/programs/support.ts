@@ -2,10 +2,10 @@ import path from 'node:path';
 import { onTestFailed, onTestFinished } from 'vitest';
 
 import type { Cluster, LocalNode } from '../../support/cluster.ts';
-import { ProcessGroup } from '../../support/harness/process-group.mjs';
-import { type Command, SupervisedProcess } from '../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { CLIENTS_OF_ETCD, provideFromConda } from '../../support/programs/conda-programs.mjs';
+import { ProcessGroup } from '../../support/harness/process-group.ts';
+import { type Command, SupervisedProcess } from '../../support/harness/supervised-process.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { CLIENTS_OF_ETCD, provideFromConda } from '../../support/programs/conda-programs.ts';
 
 /** The jobs that must succeed before the first kill, and after each. */
 const JOBS_BETWEEN_KILLS = 5;

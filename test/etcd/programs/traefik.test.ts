@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { pathOf, startProgram, workThroughKills } from './support.ts';
 
 test('Traefik follows every change of its routes through kills of the leader, and loses none', async () => {

@@ -7,9 +7,9 @@ import path from 'node:path';
 import { expect } from 'vitest';
 
 import { type Cluster, startCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import type { SupervisedProcess } from '../../support/harness/supervised-process.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { pathOf, startProgram, workThroughKills } from './support.ts';
 

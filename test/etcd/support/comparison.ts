@@ -5,7 +5,7 @@ import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import { EtcdConnection, Rejection } from '../../support/etcd/connection.ts';
 import { DELETE, PUT, type Rpc } from '../../support/etcd/methods.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { Transcript } from './transcript.ts';
 

@@ -1,6 +1,6 @@
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { ProcessGroup } from '../../support/harness/process-group.mjs';
-import { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { ProcessGroup } from '../../support/harness/process-group.ts';
+import { SupervisedProcess } from '../../support/harness/supervised-process.ts';
 
 /**
  * One real etcd with an empty directory of its own. Both are removed on disposal, and if the owner crashes.

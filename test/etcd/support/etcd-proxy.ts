@@ -9,7 +9,7 @@ import {
 } from 'node:http2';
 
 import { type KeyValue, RangeRequest, RangeResponse } from '../../../src/etcd/schema/kv.ts';
-import { freePorts } from '../../support/harness/free-ports.mjs';
+import { freePorts } from '../../support/harness/free-ports.ts';
 
 /** By method, such as `KV/Range`. A function changes the response of a call that has only one. */
 export type Alterations = Readonly<

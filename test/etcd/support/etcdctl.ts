@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import type { LocalNode } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 /** The arguments to reach these nodes. */
 export function endpointsFor(nodes: readonly LocalNode[]): string {

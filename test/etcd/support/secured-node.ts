@@ -14,8 +14,8 @@ import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
 import { parseRulesFile, rulesFromFile } from '../../../src/server/access/authorization/rules-parser.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */
 export interface Fields {

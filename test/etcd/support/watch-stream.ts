@@ -1,6 +1,6 @@
 import type { Etcd3, IEvent, IWatchRequest, IWatchResponse } from 'etcd3';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 /** One call of `Watch`, without a library that creates watches again. */
 export class WatchStream implements Disposable {

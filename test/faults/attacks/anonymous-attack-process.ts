@@ -1,24 +1,27 @@
 /**
- * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.mjs PLAN`. The plan
- * is JSON (attack.mjs). The node rejects most of what they send, so an attack that fails begins again until
+ * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.ts PLAN`. The plan
+ * is JSON (attack.ts). The node rejects most of what they send, so an attack that fails begins again until
  * its time is over. Each runs in a thread of its own, because one that waits for a response cannot be stopped
  * otherwise.
  */
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { MessagePort } from 'node:worker_threads';
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 
-import { relayTo } from './tls-relay.mjs';
-
-/** @typedef {import('./attack.mjs').Target} Target */
+import type { Attack, Target } from './attack.ts';
+import { relayTo } from './tls-relay.ts';
 
 const AGAIN_MS = 10;
 
-/**
- * @type {{ names: string[], size: 'full' | 'small', eachMs: number, nodes: Target[], leader: string,
- *   localAddress: string }}
- */
-const plan = JSON.parse(process.argv[2] ?? '');
+const plan: {
+  names: string[];
+  size: 'full' | 'small';
+  eachMs: number;
+  nodes: Target[];
+  leader: string;
+  localAddress: string;
+} = JSON.parse(process.argv[2] ?? '');
 if (parentPort === null) await runAll();
 else await repeat(workerData, parentPort);
 
@@ -40,13 +43,8 @@ async function runAll() {
   process.exit(0);
 }
 
-/**
- * @param {{ name: string, nodes: Target[] }} task
- * @param {import('node:worker_threads').MessagePort} parent
- */
-async function repeat({ name, nodes }, parent) {
-  /** @type {{ attack: import('./attack.mjs').Attack }} */
-  const { attack } = await import(new URL(`kinds/${name}.mjs`, import.meta.url).href);
+async function repeat({ name, nodes }: { name: string; nodes: Target[] }, parent: MessagePort) {
+  const { attack }: { attack: Attack } = await import(new URL(`kinds/${name}.mjs`, import.meta.url).href);
   const leader = nodes.find(({ id }) => id === plan.leader);
   if (leader === undefined) throw new Error(`no node ${plan.leader}`);
   const cluster = { nodes, endpoints: `quorate://${nodes.map(({ client }) => client).join(',')}` };

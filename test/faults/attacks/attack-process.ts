@@ -1,15 +1,16 @@
 /**
- * Runs one attack until it ends or receives SIGTERM: `node attack-process.mjs FILE TARGET`. The target is
- * JSON (attack.mjs).
+ * Runs one attack until it ends or receives SIGTERM: `node attack-process.ts FILE TARGET`. The target is
+ * JSON (attack.ts).
  */
 import os from 'node:os';
 import { pathToFileURL } from 'node:url';
 
+import type { Attack } from './attack.ts';
+
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 const [file = '', target = ''] = process.argv.slice(2);
-/** @type {{ attack: import('./attack.mjs').Attack }} */
-const { attack } = await import(pathToFileURL(file).href);
+const { attack }: { attack: Attack } = await import(pathToFileURL(file).href);
 /**
  * A real attacker has its own machines, so this process has a lower priority than the nodes and the honest
  * clients.

@@ -1,36 +1,6 @@
 /**
  * Runs an attack of test/faults/attacks/kinds/ against three real nodes with honest clients, and measures
  * its effect on both.
- * @typedef {{ readonly id: string, readonly client: string, readonly peer: string }} Target a node's
- *   addresses, as `host:port`
- *
- * @typedef {object} AttackContext
- * @property {{ readonly nodes: readonly Target[], readonly endpoints: string }} cluster
- * @property {Target} leader when the attack begins
- * @property {any} size `full` or `small` of the attack
- * @property {string} localAddress what the attacker connects from; honest clients use 127.0.0.1
- * @property {AbortSignal} signal
- *
- * @typedef {object} Attack
- * @property {string} title
- * @property {Readonly<Record<string, unknown>>} full the size that ended a node or blocked other clients
- *   before the fix
- * @property {Readonly<Record<string, unknown>>} [small] a size that did the same to nodes with a small heap;
- *   absent where it takes a minute
- * @property {readonly string[]} [nodeArgs] more arguments of `quorate start`, for the small size
- * @property {number} [heapMiB] of each node, for the small size; HEAP_MIB unless given
- * @property {boolean} [fillsStore] all writes are rejected for a while, and a leader without space transfers
- *   its leadership, so throughput and leader changes are not checked
- * @property {boolean} [isHonest] some of its clients are honest, so the attack does not run at low priority
- * @property {(context: AttackContext) => Promise<void>} run resolves when the attack has done all it can
- *
- * @typedef {object} Outcome
- * @property {readonly string[]} ended nodes whose process is gone
- * @property {number} elections terms that began meanwhile
- * @property {number} longestTurnMs of the event loop of any node, in processor time
- * @property {number} peakMiB resident memory of the largest node
- * @property {number} unauthenticated requests that the nodes rejected for lack of credentials
- * @property {number} share honest clients' throughput during the attack, as a share of that before
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,13 +11,72 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { connect } from 'quorate-kv';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+
+/**
+ * A node's
+ *   addresses, as `host:port`
+ */
+export type Target = { readonly id: string; readonly client: string; readonly peer: string };
+
+export interface AttackContext {
+  cluster: { readonly nodes: readonly Target[]; readonly endpoints: string };
+  /** When the attack begins */
+  leader: Target;
+  /** `full` or `small` of the attack */
+  size: any;
+  /** What the attacker connects from; honest clients use 127.0.0.1 */
+  localAddress: string;
+  signal: AbortSignal;
+}
+
+export interface Attack {
+  title: string;
+  /**
+   * The size that ended a node or blocked other clients
+   * before the fix
+   */
+  full: Readonly<Record<string, unknown>>;
+  /**
+   * A size that did the same to nodes with a small heap;
+   * absent where it takes a minute
+   */
+  small?: Readonly<Record<string, unknown>>;
+  /** More arguments of `quorate start`, for the small size */
+  nodeArgs?: readonly string[];
+  /** Of each node, for the small size; HEAP_MIB unless given */
+  heapMiB?: number;
+  /**
+   * All writes are rejected for a while, and a leader without space transfers
+   * its leadership, so throughput and leader changes are not checked
+   */
+  fillsStore?: boolean;
+  /** Some of its clients are honest, so the attack does not run at low priority */
+  isHonest?: boolean;
+  /** Resolves when the attack has done all it can */
+  run: (context: AttackContext) => Promise<void>;
+}
+
+export interface Outcome {
+  /** Nodes whose process is gone */
+  ended: readonly string[];
+  /** Terms that began meanwhile */
+  elections: number;
+  /** Of the event loop of any node, in processor time */
+  longestTurnMs: number;
+  /** Resident memory of the largest node */
+  peakMiB: number;
+  /** Requests that the nodes rejected for lack of credentials */
+  unauthenticated: number;
+  /** Honest clients' throughput during the attack, as a share of that before */
+  share: number;
+}
 
 const ATTACKS = fileURLToPath(new URL('kinds/', import.meta.url));
 const PROBE = pathToFileURL(fileURLToPath(new URL('loop-probe.mjs', import.meta.url))).href;
-const ATTACKER = fileURLToPath(new URL('attack-process.mjs', import.meta.url));
-const ANONYMOUS_ATTACKER = fileURLToPath(new URL('anonymous-attack-process.mjs', import.meta.url));
+const ATTACKER = fileURLToPath(new URL('attack-process.ts', import.meta.url));
+const ANONYMOUS_ATTACKER = fileURLToPath(new URL('anonymous-attack-process.ts', import.meta.url));
 /** How long each attack runs without credentials. */
 const ANONYMOUS_MS = { full: 20_000, small: 500 };
 const ATTACKER_ADDRESS = '127.0.0.2';
@@ -67,22 +96,19 @@ const MAX_TURN_MS = 100;
 const MIN_SHARE = 1 / 3;
 const MAX_PEAK_MIB = 1_536;
 
-/**
- * Describes each violated limit of docs/reference/limits.md that must hold on a machine of any speed.
- * @param {Outcome} outcome
- */
-export function violationsOf({ ended, peakMiB }) {
+/** Describes each violated limit of docs/reference/limits.md that must hold on a machine of any speed. */
+export function violationsOf({ ended, peakMiB }: Outcome) {
   return [
     ...ended.map((each) => `a node ended: ${each}`),
     ...(peakMiB > MAX_PEAK_MIB ? [`a node used ${peakMiB} MiB of memory`] : []),
   ];
 }
 
-/**
- * Describes each missed bound on elections, time and throughput. A busy machine can also cause these.
- * @param {Outcome} outcome @param {Pick<Attack, 'fillsStore'>} attack
- */
-export function missesOf({ elections, longestTurnMs: turnMs, share }, { fillsStore = false }) {
+/** Describes each missed bound on elections, time and throughput. A busy machine can also cause these. */
+export function missesOf(
+  { elections, longestTurnMs: turnMs, share }: Outcome,
+  { fillsStore = false }: Pick<Attack, 'fillsStore'>,
+) {
   return [
     ...(elections > 0 && !fillsStore ? [`the leader changed: ${elections} new terms`] : []),
     ...(turnMs > MAX_TURN_MS ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
@@ -98,18 +124,17 @@ export async function attackNames() {
   return files.filter((file) => file.endsWith('.mjs')).map((file) => path.basename(file, '.mjs'));
 }
 
-/** @param {string} name @returns {Promise<Attack>} */
-export async function attackNamed(name) {
+export async function attackNamed(name: string): Promise<Attack> {
   const { attack } = await import(pathToFileURL(path.join(ATTACKS, `${name}.mjs`)).href);
   return attack;
 }
 
-/**
- * `change` replaces parts of the attack's size, such as `forMs`.
- * @param {string} name @param {'full' | 'small'} size @param {Readonly<Record<string, unknown>>} [change]
- * @returns {Promise<Outcome>}
- */
-export async function runAttack(name, size, change = {}) {
+/** `change` replaces parts of the attack's size, such as `forMs`. */
+export async function runAttack(
+  name: string,
+  size: 'full' | 'small',
+  change: Readonly<Record<string, unknown>> = {},
+): Promise<Outcome> {
   const attack = await attackNamed(name);
   return await measure(attack, { size, tls: false }, (cluster, leader) => {
     const target = { cluster, leader, size: { ...attack[size], ...change }, localAddress: ATTACKER_ADDRESS };
@@ -117,11 +142,8 @@ export async function runAttack(name, size, change = {}) {
   });
 }
 
-/**
- * Runs attacks one after another against nodes with TLS, without a certificate or token.
- * @param {readonly string[]} names @param {'full' | 'small'} size @returns {Promise<Outcome>}
- */
-export async function runAnonymously(names, size) {
+/** Runs attacks one after another against nodes with TLS, without a certificate or token. */
+export async function runAnonymously(names: readonly string[], size: 'full' | 'small'): Promise<Outcome> {
   return await measure({}, { size, tls: true }, ({ nodes }, { id: leader }) => {
     const plan = { names, size, eachMs: ANONYMOUS_MS[size], nodes, leader, localAddress: ATTACKER_ADDRESS };
     return [ANONYMOUS_ATTACKER, JSON.stringify(plan)];
@@ -129,13 +151,14 @@ export async function runAnonymously(names, size) {
 }
 
 /**
- * @param {Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>} attack
- * @param {{ size: 'full' | 'small', tls: boolean }} setup
- * @param {(cluster: AttackContext['cluster'], leader: Target) => readonly string[]} attacker returns the
- *   arguments of its process
- * @returns {Promise<Outcome>}
+ * @param attacker returns the
+ * arguments of its process
  */
-async function measure(attack, { size, tls }, attacker) {
+async function measure(
+  attack: Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>,
+  { size, tls }: { size: 'full' | 'small'; tls: boolean },
+  attacker: (cluster: AttackContext['cluster'], leader: Target) => readonly string[],
+): Promise<Outcome> {
   const isSmall = size === 'small';
   const heap = isSmall ? ` --max-old-space-size=${attack.heapMiB ?? HEAP_MIB}` : '';
   const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
@@ -144,8 +167,7 @@ async function measure(attack, { size, tls }, attacker) {
     args: isSmall ? (attack.nodeArgs ?? []) : [],
     env: { NODE_OPTIONS: `--import ${PROBE}${heap}`, QUORATE_LOOP_PROBE: turns },
   });
-  /** @type {HonestClients | null} */
-  let honest = null;
+  let honest: HonestClients | null = null;
   try {
     await cluster.startAll();
     const leader = await cluster.leader();
@@ -180,8 +202,7 @@ async function measure(attack, { size, tls }, attacker) {
   }
 }
 
-/** @param {readonly string[]} args */
-async function attackWith(args) {
+async function attackWith(args: readonly string[]) {
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
@@ -197,16 +218,14 @@ class HonestClients {
   #acknowledged = 0;
   #sinceMs = performance.now();
   #isStopped = false;
-  /** @type {readonly Promise<void>[]} */
-  #loops;
+  #loops: readonly Promise<void>[];
 
-  /** @param {readonly Awaited<ReturnType<typeof connect>>[]} clients */
-  constructor(clients) {
+  constructor(clients: readonly Awaited<ReturnType<typeof connect>>[]) {
     this.#loops = clients.map((db, place) => this.#write(db, place));
   }
 
-  /** @param {string} endpoints @param {string | null} tls the directory with a client's certificates */
-  static async start(endpoints, tls) {
+  /** @param tls the directory with a client's certificates */
+  static async start(endpoints: string, tls: string | null) {
     const options = tls === null ? {} : { tls };
     return new HonestClients(
       await Promise.all(Array.from({ length: HONEST_CLIENTS }, () => connect(endpoints, options))),
@@ -233,11 +252,8 @@ class HonestClients {
     await Promise.all(this.#loops);
   }
 
-  /**
-   * Writes until stopped. A rejected write is not an error; it only lowers the measured throughput.
-   * @param {Awaited<ReturnType<typeof connect>>} db @param {number} place
-   */
-  async #write(db, place) {
+  /** Writes until stopped. A rejected write is not an error; it only lowers the measured throughput. */
+  async #write(db: Awaited<ReturnType<typeof connect>>, place: number) {
     for (let count = 0; !this.#isStopped; count += 1) {
       const written = await db.put(`honest/${place}`, String(count)).catch(() => null);
       if (written === null) await pause(10);
@@ -247,18 +263,13 @@ class HonestClients {
   }
 }
 
-/** @param {number} pid */
-async function peakResidentMiB(pid) {
+async function peakResidentMiB(pid: number) {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Number(/^VmHWM:\s+(\d+) kB$/mu.exec(status)?.[1] ?? 0) / 1_024;
 }
 
-/**
- * Turns before the attack do not count: to load its code, a node needs more than a tenth of a second.
- *
- * @param {string} dir @param {number} beganAt
- */
-async function longestTurnMs(dir, beganAt) {
+/** Turns before the attack do not count: to load its code, a node needs more than a tenth of a second. */
+async function longestTurnMs(dir: string, beganAt: number) {
   const files = await readdir(dir);
   const texts = await Promise.all(files.map((file) => readFile(path.join(dir, file), 'utf8')));
   const turns = texts.flatMap((text) => text.trim().split('\n')).map((line) => line.split(' ').map(Number));

@@ -2,17 +2,15 @@
  * Generates valid requests near the limits of length, size and number (docs/reference/limits.md). Uses few
  * keys, so that requests affect each other's data.
  */
-const dist = new URL('../../../dist/wire/', import.meta.url);
-/** @type {typeof import('../../../src/wire/operations/operation-codec.ts')} */
-const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
 
-/**
- * @typedef {import('../../support/random.mjs').Random} Random
- * @typedef {import('../../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage
- * @typedef {import('../../../src/kv/contract/operation-and-query-types.ts').Operation} Operation
- * @typedef {import('../../../src/kv/contract/operation-and-query-types.ts').AnyQuery} AnyQuery
- * @typedef {import('../../../src/kv/contract/operation-and-query-types.ts').KeyRange} KeyRange
- */
+import type { AnyQuery, KeyRange, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { Random } from '../../support/random.ts';
+
+const dist = new URL('../../../dist/wire/', import.meta.url);
+const { encodeOperation }: typeof import('../../../src/wire/operations/operation-codec.ts') = await import(
+  new URL('operations/operation-codec.js', dist).href
+);
 
 const PREFIX = 'costly/';
 const TIMEOUT_MS = 5_000;
@@ -20,17 +18,14 @@ const KEY_BYTES = 4_000;
 const VALUE_BYTES = 1_000_000;
 const NONE = new Uint8Array(0);
 
-/** @param {string} text */
-const bytes = (text) => new Uint8Array(Buffer.from(text));
-/** @param {Random} random */
-const key = (random) => bytes(`${PREFIX}${random.below(1_000)}`.padEnd(random.of([10, 10, KEY_BYTES]), 'x'));
-/** @type {KeyRange} */
-const ALL = { start: bytes(PREFIX), end: bytes(`${PREFIX}~`) };
-/** @param {Random} random */
-const value = (random) => new Uint8Array(random.of([10, 1_000, 100_000, VALUE_BYTES])).fill(random.below(32));
+const bytes = (text: string) => new Uint8Array(Buffer.from(text));
+const key = (random: Random) =>
+  bytes(`${PREFIX}${random.below(1_000)}`.padEnd(random.of([10, 10, KEY_BYTES]), 'x'));
+const ALL: KeyRange = { start: bytes(PREFIX), end: bytes(`${PREFIX}~`) };
+const value = (random: Random) =>
+  new Uint8Array(random.of([10, 1_000, 100_000, VALUE_BYTES])).fill(random.below(32));
 
-/** @type {readonly ((random: Random) => Operation)[]} */
-const OPERATIONS = [
+const OPERATIONS: readonly ((random: Random) => Operation)[] = [
   (random) => ({ type: 'put', key: key(random), value: value(random), conditions: [], returnPrevious: true }),
   (random) => ({ type: 'put', key: key(random), value: NONE, conditions: [], returnPrevious: false }),
   () => ({ type: 'delete', target: ALL, conditions: [], returnPrevious: true }),
@@ -54,8 +49,7 @@ const OPERATIONS = [
   () => ({ type: 'sessionOpen', ttlMs: 60_000 }),
 ];
 
-/** @type {readonly ((random: Random) => AnyQuery)[]} */
-const QUERIES = [
+const QUERIES: readonly ((random: Random) => AnyQuery)[] = [
   () => ({ type: 'scan', range: ALL, limit: 0, reverse: true, keysOnly: false, countOnly: false }),
   () => ({ type: 'scan', range: ALL, limit: 0, reverse: false, keysOnly: false, countOnly: true }),
   (random) => ({ type: 'get', keys: Array.from({ length: 1_000 }, () => key(random)) }),
@@ -72,12 +66,11 @@ const QUERIES = [
   () => ({ type: 'leaseList', after: null, limit: 1_000 }),
 ];
 
-/** @param {Random} random @param {number} id @returns {ClientMessage} */
-export function costlyRequest(random, id) {
+export function costlyRequest(random: Random, id: number): ClientMessage {
   const kind = random.below(10);
   if (kind === 0) {
     const range = { start: bytes(PREFIX), end: key(random) };
-    const asks = { from: 1, filter: /** @type {const} */ ('all'), previous: true, progressMs: 100 };
+    const asks = { from: 1, filter: 'all' as const, previous: true, progressMs: 100 };
     return { type: 'watch', id, range, ...asks, creditBytes: random.of([1, 1_000_000_000]) };
   }
   if (kind < 5) {

@@ -1,23 +1,24 @@
 /** Sends many writes at once, without the limits that the SDK keeps. */
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { connectRaw } from './raw-client.mjs';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { connectRaw } from './raw-client.ts';
 
 const dist = new URL('../../../dist/wire/', import.meta.url);
-/** @type {typeof import('../../../src/wire/messages/client-codec.ts')} */
-const { encodeClientMessages } = await import(new URL('messages/client-codec.js', dist).href);
-/** @type {typeof import('../../../src/wire/operations/operation-codec.ts')} */
-const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
-
-/** @typedef {import('../../../src/kv/contract/operation-and-query-types.ts').Operation} Operation */
+const { encodeClientMessages }: typeof import('../../../src/wire/messages/client-codec.ts') = await import(
+  new URL('messages/client-codec.js', dist).href
+);
+const { encodeOperation }: typeof import('../../../src/wire/operations/operation-codec.ts') = await import(
+  new URL('operations/operation-codec.js', dist).href
+);
 
 const TIMEOUT_MS = 30_000;
 /** The number of unanswered requests per connection. */
 const MAX_EACH = 1_000;
 const REST_MS = 50;
 
-/** A frame with these writes, whose ids follow `firstId`. @param {readonly Operation[]} operations */
-export function frameOf(operations, firstId = 1, session = 0n) {
+/** A frame with these writes, whose ids follow `firstId`. */
+export function frameOf(operations: readonly Operation[], firstId = 1, session = 0n) {
   return encodeClientMessages(
     operations.map((operation, at) => ({
       type: 'write',
@@ -33,11 +34,20 @@ export function frameOf(operations, firstId = 1, session = 0n) {
 /**
  * Sends each operation once. Then keeps the connections open for this time, so that the node can process all
  * of them.
- * @param {{ readonly leader: { readonly client: string }, readonly localAddress: string, readonly signal:
- *   AbortSignal }} target
- * @param {readonly Operation[]} operations @param {number} lingerMs
  */
-export async function writeAll({ leader, localAddress, signal }, operations, lingerMs) {
+export async function writeAll(
+  {
+    leader,
+    localAddress,
+    signal,
+  }: {
+    readonly leader: { readonly client: string };
+    readonly localAddress: string;
+    readonly signal: AbortSignal;
+  },
+  operations: readonly Operation[],
+  lingerMs: number,
+) {
   const sockets = [];
   for (let from = 0; from < operations.length && !signal.aborted; from += MAX_EACH) {
     const socket = await connectRaw(leader.client, localAddress);

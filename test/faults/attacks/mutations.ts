@@ -4,13 +4,13 @@
  */
 import { pack, unpack } from 'msgpackr';
 
-/** @typedef {import('../../support/random.mjs').Random} Random */
+import type { Random } from '../../support/random.ts';
 
 const LONG = 5_000;
 const DEPTH = 200;
 
-/** Values that replace fields. @type {readonly ((random: Random) => unknown)[]} */
-const VALUES = [
+/** Values that replace fields. */
+const VALUES: readonly ((random: Random) => unknown)[] = [
   () => 0,
   () => -1,
   () => 0.5,
@@ -30,8 +30,7 @@ const VALUES = [
   () => ({ __proto__: null, constructor: 1 }),
 ];
 
-/** @param {Random} random @param {Uint8Array} frame */
-export function mutatedFrame(random, frame) {
+export function mutatedFrame(random: Random, frame: Uint8Array) {
   const changes = 1 + random.below(3);
   let message = unpack(frame);
   for (let change = 0; change < changes; change += 1) message = mutated(random, message);
@@ -39,14 +38,8 @@ export function mutatedFrame(random, frame) {
   return random.below(4) === 0 ? corrupt(random, bytes) : bytes;
 }
 
-/**
- * Descends to a random part of the value, and changes it.
- * @param {Random} random
- * @param {unknown} value
- * @returns
- * {unknown}
- */
-function mutated(random, value) {
+/** Descends to a random part of the value, and changes it. */
+function mutated(random: Random, value: unknown): unknown {
   if (!Array.isArray(value) || value.length === 0 || random.below(5) === 0) return random.of(VALUES)(random);
   const place = random.below(value.length);
   switch (random.below(8)) {
@@ -81,13 +74,8 @@ const JSON_VALUES = [
   {},
 ];
 
-/**
- * Descends to a random field, and replaces or repeats it.
- * @param {Random} random
- * @param {unknown} value
- * @returns {unknown}
- */
-export function mutatedJson(random, value) {
+/** Descends to a random field, and replaces or repeats it. */
+export function mutatedJson(random: Random, value: unknown): unknown {
   const fields = typeof value === 'object' && value !== null ? Object.entries(value) : [];
   if (fields.length === 0 || random.below(10) === 0) return random.of(JSON_VALUES);
   const [name, field] = random.of(fields);
@@ -97,8 +85,8 @@ export function mutatedJson(random, value) {
     : value.with(Number(name), mutatedJson(random, field));
 }
 
-/** Cuts the bytes short, or changes one. @param {Random} random @param {Uint8Array} bytes */
-export function corrupt(random, bytes) {
+/** Cuts the bytes short, or changes one. */
+export function corrupt(random: Random, bytes: Uint8Array) {
   const copy = Buffer.from(bytes);
   const place = random.below(copy.length);
   if (random.below(2) === 0) return copy.subarray(0, place);
@@ -148,8 +136,7 @@ const HEADERS = [
   'Authorization: Bearer x',
 ];
 
-/** @param {Random} random @param {string} host */
-export function mutatedRequest(random, host) {
+export function mutatedRequest(random: Random, host: string) {
   const word = () => (random.below(20) === 0 ? 'x'.repeat(LONG) : random.of(WORDS));
   const query = Array.from({ length: random.below(4) }, () => `${random.of(NAMES)}=${word()}`).join('&');
   const headers = Array.from({ length: random.below(4) }, () => `${random.of(HEADERS)}\r\n`).join('');

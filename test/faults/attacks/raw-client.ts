@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 
-/** @typedef {null | boolean | number | string | Uint8Array | readonly Wire[]} Wire */
+export type Wire = null | boolean | number | string | Uint8Array | readonly Wire[];
 
 const HELLO = [0, 1, 1, 'attack', null];
 
-/** Encodes the types that occur in frames as MessagePack. @param {Wire} value @returns {Buffer} */
-export function pack(value) {
+/** Encodes the types that occur in frames as MessagePack. */
+export function pack(value: Wire): Buffer {
   if (value === null) return Buffer.of(0xc0);
   if (typeof value === 'boolean') return Buffer.of(value ? 0xc3 : 0xc2);
   if (typeof value === 'number') {
@@ -18,13 +18,12 @@ export function pack(value) {
   return Buffer.concat([Buffer.of(0xdd), uint(value.length, 4), ...value.map(pack)]);
 }
 
-/** @param {number} type @param {Uint8Array} bytes */
-function withHeader(type, bytes) {
+function withHeader(type: number, bytes: Uint8Array) {
   return Buffer.concat([Buffer.of(type), uint(bytes.length, 4), bytes]);
 }
 
-/** Big-endian. @param {number} value @param {number} length */
-export function uint(value, length) {
+/** Big-endian. */
+export function uint(value: number, length: number) {
   const bytes = Buffer.alloc(length);
   bytes.writeUIntBE(value, Math.max(0, length - 6), Math.min(6, length));
   return bytes;
@@ -32,9 +31,9 @@ export function uint(value, length) {
 
 /**
  * Connects and sends the hello. The node's responses are read and ignored.
- * @param {string} address `host:port` @param {string} localAddress
+ * @param address `host:port`
  */
-export async function connectRaw(address, localAddress) {
+export async function connectRaw(address: string, localAddress: string) {
   const socket = new WebSocket(`ws://${address}`, 'quorate.client.v1', {
     localAddress,
     perMessageDeflate: false,
@@ -45,11 +44,8 @@ export async function connectRaw(address, localAddress) {
   return socket;
 }
 
-/**
- * Resolves when the node has read everything sent so far, which its response to a ping proves.
- * @param {WebSocket} socket
- */
-export async function pingRoundTrip(socket) {
+/** Resolves when the node has read everything sent so far, which its response to a ping proves. */
+export async function pingRoundTrip(socket: WebSocket) {
   if (socket.readyState !== socket.OPEN) return;
   await new Promise((resolve) => {
     const done = () => resolve(socket.off('close', done).off('pong', done));

@@ -6,9 +6,9 @@ import { connect as connectSecurely } from 'node:tls';
 /**
  * Returns a local `host:port` whose connections are passed on to `address`. The relay runs until the process
  * ends.
- * @param {string} address @param {string} localAddress what the relay connects from
+ * @param localAddress what the relay connects from
  */
-export async function relayTo(address, localAddress) {
+export async function relayTo(address: string, localAddress: string) {
   const [host = '', port] = address.split(':');
   const server = createServer((plain) => {
     const socket = connect({ host, port: Number(port), localAddress }).on('error', () => {});

@@ -4,7 +4,7 @@
  */
 
 import type { Cluster, Database } from '../../support/cluster.ts';
-import { median } from '../../support/trials/figures.mjs';
+import { median } from '../../support/trials/figures.ts';
 import { WatcherPool } from './watcher-pool.ts';
 
 export interface Cost {

@@ -8,7 +8,7 @@ import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts'
 import type { WatchHistory, WatchNotification } from '../../simulator/invariants/service/watches.ts';
 import { formatEvents } from '../../simulator/invariants/service/watches.ts';
 import type { Database } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { shortened } from './shortened.ts';
 
 export interface WatchTarget {

@@ -1,9 +1,9 @@
 /** Scenarios for watches during writes. Each returns wrong events and measurements. */
 
 import type { Cluster, Database, LocalNode } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { MIB, residentBytes } from '../../support/process-memory.ts';
-import { percentile } from '../../support/trials/figures.mjs';
+import { percentile } from '../../support/trials/figures.ts';
 import { watchMismatches } from './mismatches.ts';
 import { RecordingWatcher } from './recording-watcher.ts';
 import { WatcherPool } from './watcher-pool.ts';

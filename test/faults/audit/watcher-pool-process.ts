@@ -1,6 +1,6 @@
 /**
  * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost
- * does not delay the test. `node watcher-pool-process.mjs HOST:PORT CONNECTIONS WATCHES-EACH FROM`
+ * does not delay the test. `node watcher-pool-process.ts HOST:PORT CONNECTIONS WATCHES-EACH FROM`
  *
  * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with
  * the events since the last one: `{"heard":[[key, revision, at], …],"ended":[why, …]}`. `at` is in
@@ -9,25 +9,27 @@
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 
-/** @typedef {import('../../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage */
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 
-/** @param {string} name */
-const built = async (name) => await import(new URL(`../../../dist/wire/${name}.js`, import.meta.url).href);
-/** @type {typeof import('../../../src/wire/messages/client-codec.ts')} */
-const { decodeServerFrame, encodeClientMessages } = await built('messages/client-codec');
-/** @type {typeof import('../../../src/wire/versions.ts')} */
-const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL } = await built('versions');
+const built = async (name: string) =>
+  await import(new URL(`../../../dist/wire/${name}.js`, import.meta.url).href);
+const {
+  decodeServerFrame,
+  encodeClientMessages,
+}: typeof import('../../../src/wire/messages/client-codec.ts') = await built('messages/client-codec');
+const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL }: typeof import('../../../src/wire/versions.ts') =
+  await built('versions');
 
 const [address = '', ...numbers] = process.argv.slice(2);
 const [connections = 0, watchesEach = 0, from = 0] = numbers.map(Number);
 
 /** The SDK's settings. */
-const HOW = /** @type {const} */ ({
+const HOW = {
   filter: 'all',
   previous: false,
   progressMs: 5_000,
   creditBytes: 1024 * 1024,
-});
+} as const;
 const LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 const DIALS_AT_A_TIME = 50;
 const RETRY_MS = 500;
@@ -37,10 +39,8 @@ const RETRY_MS = 500;
  */
 const PING_MS = 15_000;
 
-/** @type {[string, number, number][]} */
-let heard = [];
-/** @type {string[]} */
-let ended = [];
+let heard: [string, number, number][] = [];
+let ended: string[] = [];
 let standing = 0;
 let next = 0;
 
@@ -70,7 +70,7 @@ function join() {
     );
     setInterval(() => socket.send(encodeClientMessages([{ type: 'ping', nonce: 1 }])), PING_MS).unref();
   });
-  socket.on('message', (/** @type {Buffer} */ data) => {
+  socket.on('message', (data: Buffer) => {
     const frame = decodeServerFrame(data, LIMITS);
     if (!frame.ok) throw new Error(frame.reason);
     for (const message of frame.value) {
@@ -100,18 +100,15 @@ function join() {
   socket.on('close', (code) => ended.push(`connection ${connection}: ${code}`));
 }
 
-/** @param {number} connection @param {number} watch @param {number} begin @returns {ClientMessage} */
-function watchOf(connection, watch, begin) {
+function watchOf(connection: number, watch: number, begin: number): ClientMessage {
   const range = { start: Buffer.from(keyOf(connection, watch)), end: null };
   return { type: 'watch', id: watch + 1, range, from: begin, ...HOW };
 }
 
-/** @param {number} connection @param {number} watch */
-function keyOf(connection, watch) {
+function keyOf(connection: number, watch: number) {
   return `crowd/${connection}/${watch}`;
 }
 
-/** @param {object} line */
-function say(line) {
+function say(line: object) {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }

@@ -1,13 +1,13 @@
-/** Many connections to one node that each watch a few keys; see watcher-pool-process.mjs. */
+/** Many connections to one node that each watch a few keys; see watcher-pool-process.ts. */
 
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
-const PROGRAM = fileURLToPath(new URL('watcher-pool-process.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('watcher-pool-process.ts', import.meta.url));
 
 export interface WatcherPoolPlan {
   readonly connections: number;

@@ -6,7 +6,7 @@ import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
 import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import type { RunnableRow } from '../scenarios/publish.ts';
 import { publishMatrix } from '../scenarios/publish.ts';
 import type { ClusterKind } from '../scenarios/results.ts';

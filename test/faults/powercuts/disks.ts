@@ -15,10 +15,12 @@ import { constants, existsSync } from 'node:fs';
 import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { attempt, CommandFailed, linesOf, run } from '../../support/engine/command.mjs';
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { PowerCutsUnsupported } from './missing.mjs';
+import { attempt, CommandFailed, linesOf, run } from '../../support/engine/command.ts';
+import { findProgram } from '../../support/engine/system-packages.ts';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { PowerCutsUnsupported } from './missing.ts';
+
+export type FileSystem = keyof typeof FILE_SYSTEMS;
 
 /** Not in /tmp, which can be a file system in memory, where a sync takes no time. */
 const PARENT = '/var/tmp';
@@ -39,17 +41,14 @@ const FILE_SYSTEMS = {
   xfs: XFS,
 };
 
-/** @typedef {keyof typeof FILE_SYSTEMS} FileSystem */
-
 /** Contains the racks. */
 export class MachineRoom {
-  /** @readonly */ dir;
+  readonly dir;
   #fileSystem;
   #leftovers;
   #racks = 0;
 
-  /** @param {string} dir @param {FileSystem} fileSystem @param {Leftovers} leftovers */
-  constructor(dir, fileSystem, leftovers) {
+  constructor(dir: string, fileSystem: FileSystem, leftovers: Leftovers) {
     this.dir = dir;
     this.#fileSystem = fileSystem;
     this.#leftovers = leftovers;
@@ -57,9 +56,9 @@ export class MachineRoom {
 
   /**
    * Throws PowerCutsUnsupported if this machine does not support such disks.
-   * @param {FileSystem} fileSystem of the disks
+   * @param fileSystem of the disks
    */
-  static async open(fileSystem) {
+  static async open(fileSystem: FileSystem) {
     const dir = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
     const leftovers = new Leftovers();
     leftovers.addDirectory(dir);
@@ -76,8 +75,8 @@ export class MachineRoom {
     }
   }
 
-  /** Creates a rack with this number of empty disks. @param {number} disks */
-  async newRack(disks) {
+  /** Creates a rack with this number of empty disks. */
+  async newRack(disks: number) {
     const rack = this.#nextRack(disks);
     await makeFileSystem(rack.file, ROOM_BYTES, XFS);
     await mountFile(rack.file, rack.dir, XFS);
@@ -87,19 +86,16 @@ export class MachineRoom {
     return await this.#mountDisks(rack);
   }
 
-  /**
-   * Returns a copy with the state after a power cut at this moment. The original continues.
-   * @param {Rack} rack
-   */
-  async afterPowerCut(rack) {
+  /** Returns a copy with the state after a power cut at this moment. The original continues. */
+  async afterPowerCut(rack: Rack) {
     const copy = this.#nextRack(rack.disks.length);
     await copyFile(rack.file, copy.file, constants.COPYFILE_FICLONE_FORCE);
     await mountFile(copy.file, copy.dir, XFS);
     return await this.#mountDisks(copy);
   }
 
-  /** The rack must not be in use. @param {Rack} rack */
-  async discard({ file, dir, disks }) {
+  /** The rack must not be in use. */
+  async discard({ file, dir, disks }: Rack) {
     await Promise.all(disks.map((disk) => run('umount', [disk.dir])));
     await run('umount', [dir]);
     await rm(file);
@@ -110,15 +106,13 @@ export class MachineRoom {
     await this.#leftovers.close();
   }
 
-  /** @param {number} disks */
-  #nextRack(disks) {
+  #nextRack(disks: number) {
     this.#racks += 1;
     const name = `rack-${this.#racks}`;
     return new Rack(path.join(this.dir, 'room', name), path.join(this.dir, name), disks);
   }
 
-  /** @param {Rack} rack */
-  async #mountDisks(rack) {
+  async #mountDisks(rack: Rack) {
     await Promise.all(
       rack.disks.map(({ file, dir }) => mountFile(file, dir, FILE_SYSTEMS[this.#fileSystem])),
     );
@@ -128,12 +122,11 @@ export class MachineRoom {
 
 /** The disks of all machines, as files on a file system that is itself a file. */
 export class Rack {
-  /** @readonly */ file;
-  /** Where it is mounted. @readonly */ dir;
-  /** @readonly */ disks;
+  readonly file;
+  /** Where it is mounted. */ readonly dir;
+  readonly disks;
 
-  /** @param {string} file @param {string} dir @param {number} disks */
-  constructor(file, dir, disks) {
+  constructor(file: string, dir: string, disks: number) {
     this.file = file;
     this.dir = dir;
     this.disks = Array.from({ length: disks }, (_, index) => ({
@@ -165,15 +158,17 @@ async function createLoopDeviceNodes() {
   }
 }
 
-/** @param {string} file @param {number} bytes @param {{ make: readonly string[] }} fileSystem */
-async function makeFileSystem(file, bytes, { make: [program = '', ...args] }) {
+async function makeFileSystem(
+  file: string,
+  bytes: number,
+  { make: [program = '', ...args] }: { make: readonly string[] },
+) {
   await writeFile(file, '');
   await truncate(file, bytes);
   await run(findProgram(program) ?? program, [...args, file]);
 }
 
-/** @param {string} file @param {string} dir @param {{ mount: string }} fileSystem */
-async function mountFile(file, dir, { mount }) {
+async function mountFile(file: string, dir: string, { mount }: { mount: string }) {
   await mkdir(dir);
   await run('mount', ['-o', mount, file, dir]);
 }

@@ -1,12 +1,12 @@
-import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../../support/engine/system-packages.mjs';
+import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../../support/engine/system-packages.ts';
 
 /**
  * Thrown if power cuts cannot be simulated on this machine. The message tells users what is missing and what
  * to do.
  */
 export class PowerCutsUnsupported extends Error {
-  /** @param {string} why whole sentences */
-  constructor(why) {
+  /** @param why whole sentences */
+  constructor(why: string) {
     super(`The power cannot be cut here. ${why}`);
     this.name = 'PowerCutsUnsupported';
   }
@@ -14,9 +14,9 @@ export class PowerCutsUnsupported extends Error {
 
 /**
  * Installs missing tools if run as root on Debian.
- * @param {(line: string) => void} print each package, before
+ * @param print each package, before
  */
-export async function provideDiskTools(print) {
+export async function provideDiskTools(print: (line: string) => void) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) {
     throw new PowerCutsUnsupported(
       'It needs its own disks (loop devices, XFS), which requires root on Linux.',

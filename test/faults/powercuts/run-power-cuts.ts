@@ -3,30 +3,42 @@ import { createHash } from 'node:crypto';
 import { setTimeout as pass } from 'node:timers/promises';
 import { connect } from 'quorate-kv';
 
-import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
-import { PowerCutsUnsupported } from './missing.mjs';
-import { Site } from './site.mjs';
-import { findLostWrites, Writers } from './writers.mjs';
+import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
+import type { MachineRoom } from './disks.ts';
+import { PowerCutsUnsupported } from './missing.ts';
+import { Site } from './site.ts';
+import type { Database, Notes } from './writers.ts';
+import { findLostWrites, Writers } from './writers.ts';
 
-/**
- * @typedef {import('./disks.mjs').MachineRoom} MachineRoom
- *
- * @typedef {object} Plan
- * @property {number} cuts
- * @property {number} nodes
- * @property {number} seed of when the power goes; what the nodes do then is up to them
- * @property {boolean} [noFsync] every sync of the nodes is skipped and said to have worked
- *
- * @typedef {object} Verdict
- * @property {number} cut from 1
- * @property {number} afterMs under load
- * @property {number | null} againAfterMs while the nodes came back the power failed once more; null: it did
- *   not
- * @property {number} acknowledged writes before the cut, from the first round on
- * @property {number} lost of those: not there, or not with their revision and value
- * @property {readonly string[]} complaints about each of them, and about nodes that do not serve or do not
- *   agree
- */
+export interface Plan {
+  cuts: number;
+  nodes: number;
+  /** Of when the power goes; what the nodes do then is up to them */
+  seed: number;
+  /** Every sync of the nodes is skipped and said to have worked */
+  noFsync?: boolean;
+}
+
+export interface Verdict {
+  /** From 1 */
+  cut: number;
+  /** Under load */
+  afterMs: number;
+  /**
+   * While the nodes came back the power failed once more; null: it did
+   * not
+   */
+  againAfterMs: number | null;
+  /** Writes before the cut, from the first round on */
+  acknowledged: number;
+  /** Of those: not there, or not with their revision and value */
+  lost: number;
+  /**
+   * About each of them, and about nodes that do not serve or do not
+   * agree
+   */
+  complaints: readonly string[];
+}
 
 const MAX_LOAD_MS = 1_500;
 /**
@@ -36,12 +48,12 @@ const MAX_LOAD_MS = 1_500;
 const MAX_RETURN_MS = 1_000;
 const AGAIN_SHARE = 0.3;
 
-/**
- * @param {MachineRoom} room
- * @param {Plan} plan
- * @param {(verdict: Verdict) => void} tell each, once it is known
- */
-export async function runPowerCuts(room, { cuts, nodes, seed, noFsync = false }, tell) {
+/** @param tell each, once it is known */
+export async function runPowerCuts(
+  room: MachineRoom,
+  { cuts, nodes, seed, noFsync = false }: Plan,
+  tell: (verdict: Verdict) => void,
+) {
   const env = noFsync ? neverSyncing(room.dir) : {};
   const site = await Site.on(room, await room.newRack(nodes), env);
   try {
@@ -59,8 +71,7 @@ export async function runPowerCuts(room, { cuts, nodes, seed, noFsync = false },
   }
 }
 
-/** @param {Site} site @param {Writers} writers @param {(what: string) => number} draw */
-async function playRound(site, writers, draw) {
+async function playRound(site: Site, writers: Writers, draw: (what: string) => number) {
   const afterMs = Math.round(MAX_LOAD_MS * draw('load'));
   const againAfterMs = draw('again') < AGAIN_SHARE ? Math.round(MAX_RETURN_MS * draw('return')) : null;
   const { notes, left } = await cutUnderLoad(site, writers, afterMs);
@@ -72,8 +83,7 @@ async function playRound(site, writers, draw) {
   }
 }
 
-/** @param {Site} site @param {Writers} writers @param {number} afterMs */
-async function cutUnderLoad(site, writers, afterMs) {
+async function cutUnderLoad(site: Site, writers: Writers, afterMs: number) {
   try {
     await writers.begin();
     await pass(afterMs);
@@ -84,8 +94,7 @@ async function cutUnderLoad(site, writers, afterMs) {
   }
 }
 
-/** @param {Site} site @param {number} afterMs */
-async function cutOnReturn(site, afterMs) {
+async function cutOnReturn(site: Site, afterMs: number) {
   try {
     for (const node of site.cluster.nodes) node.launch();
     await pass(afterMs);
@@ -95,13 +104,8 @@ async function cutOnReturn(site, afterMs) {
   }
 }
 
-/**
- * Starts the nodes and compares their data with the notes.
- * @param {Site} site
- * @param {import('./writers.mjs').Notes}
- * notes
- */
-async function verify(site, notes) {
+/** Starts the nodes and compares their data with the notes. */
+async function verify(site: Site, notes: Notes) {
   try {
     await site.cluster.startAll();
     const missed = await withClient(site, (db) => findLostWrites(db, notes));
@@ -113,8 +117,7 @@ async function verify(site, notes) {
   }
 }
 
-/** @template T @param {Site} site @param {(db: import('./writers.mjs').Database) => Promise<T>} use */
-async function withClient({ cluster }, use) {
+async function withClient<T>({ cluster }: Site, use: (db: Database) => Promise<T>) {
   const db = await connect(cluster.endpoints);
   try {
     return await use(db);
@@ -123,14 +126,14 @@ async function withClient({ cluster }, use) {
   }
 }
 
-/** @param {string} dir for what has to be built */
-function neverSyncing(dir) {
+/** @param dir for what has to be built */
+function neverSyncing(dir: string) {
   const faults = buildMachineFaults(dir);
   if ('why' in faults) throw new PowerCutsUnsupported(`The library for faults is missing: ${faults.why}.`);
   return { LD_PRELOAD: faults.library, QUORATE_TEST_SYNC: 'lies' };
 }
 
-/** Returns a number from 0 to below 1 that depends only on the name. @param {string} name */
-function drawn(name) {
+/** Returns a number from 0 to below 1 that depends only on the name. */
+function drawn(name: string) {
   return createHash('sha256').update(name).digest().readUInt32BE() / 2 ** 32;
 }

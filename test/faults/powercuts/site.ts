@@ -1,22 +1,18 @@
 import path from 'node:path';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import type { MachineRoom, Rack } from './disks.ts';
 
-/**
- * @typedef {import('./disks.mjs').MachineRoom} MachineRoom
- * @typedef {import('./disks.mjs').Rack} Rack
- * @typedef {Readonly<Record<string, string>>} Env
- */
+export type Env = Readonly<Record<string, string>>;
 
 /** A cluster on disks that can lose power. */
 export class Site {
-  /** @readonly */ cluster;
-  /** @readonly */ rack;
+  readonly cluster;
+  readonly rack;
   #room;
   #env;
 
-  /** @param {MachineRoom} room @param {Rack} rack @param {Cluster} cluster @param {Env} env */
-  constructor(room, rack, cluster, env) {
+  constructor(room: MachineRoom, rack: Rack, cluster: Cluster, env: Env) {
     this.cluster = cluster;
     this.rack = rack;
     this.#room = room;
@@ -25,12 +21,10 @@ export class Site {
 
   /**
    * Creates one node per disk, without starting them.
-   * @param {MachineRoom} room
-   * @param {Rack} rack
-   * @param {Env} env for
+   * @param env for
    * every node
    */
-  static async on(room, rack, env) {
+  static async on(room: MachineRoom, rack: Rack, env: Env) {
     const dataDirs = rack.disks.map(({ dir }) => path.join(dir, 'data'));
     const cluster = await Cluster.plan({ name: 'powercuts', nodes: dataDirs.length, dataDirs, env });
     return new Site(room, rack, cluster, env);

@@ -1,10 +1,13 @@
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
+
+export type Database = Awaited<ReturnType<typeof import('quorate-kv').connect>>;
+
+/** The revision that each acknowledged key was given */
+export type Notes = ReadonlyMap<string, number>;
 
 /**
  * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
  * value is derived from the key.
- * @typedef {Awaited<ReturnType<typeof import('quorate-kv').connect>>} Database
- * @typedef {ReadonlyMap<string, number>} Notes the revision that each acknowledged key was given
  */
 
 const LANES = 32;
@@ -19,20 +22,17 @@ const LARGE_REPEATS = 3_000;
 
 export class Writers {
   #db;
-  /** @type {Map<string, number>} */
-  #notes = new Map();
+  #notes: Map<string, number> = new Map();
   #issued = 0;
   #running = false;
-  /** @type {Promise<void>[]} */
-  #lanes = [];
+  #lanes: Promise<void>[] = [];
 
-  /** @param {Database} db */
-  constructor(db) {
+  constructor(db: Database) {
     this.#db = db;
   }
 
-  /** Returns a copy with the acknowledged writes of this moment. @returns {Notes} */
-  notes() {
+  /** Returns a copy with the acknowledged writes of this moment. */
+  notes(): Notes {
     return new Map(this.#notes);
   }
 
@@ -65,14 +65,9 @@ export class Writers {
   }
 }
 
-/**
- * Returns one line for each acknowledged write that is missing or different.
- * @param {Database} db
- * @param {Notes} notes
- */
-export async function findLostWrites(db, notes) {
-  /** @type {Map<string, string>} */
-  const missed = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
+/** Returns one line for each acknowledged write that is missing or different. */
+export async function findLostWrites(db: Database, notes: Notes) {
+  const missed: Map<string, string> = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
   for await (const entry of db.scan({ prefix: PREFIX })) {
     const { key, modRevision } = entry;
     const revision = notes.get(key) ?? modRevision;
@@ -87,8 +82,7 @@ export async function findLostWrites(db, notes) {
   return [...missed.values()];
 }
 
-/** @param {string} key */
-function valueOf(key) {
+function valueOf(key: string) {
   const isLarge = Number(key.slice(PREFIX.length)) % LARGE_EVERY === 0;
   return `value of ${key}, `.repeat(isLarge ? LARGE_REPEATS : 1);
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { LocalNode } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import { E_MS } from './scenario.ts';

@@ -1,6 +1,6 @@
 /**
  * A program that holds a lock and writes under it, to be paused in the meantime (SIGSTOP):
- * `node lock-holder.mjs URL LOCK GUARDED TTL_MS`. Reads one command per line from standard input, and answers
+ * `node lock-holder.ts URL LOCK GUARDED TTL_MS`. Reads one command per line from standard input, and answers
  * each with a line of JSON.
  *
  *   lock          {"token": 7}
@@ -28,8 +28,8 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 process.exit(0);
 
-/** Ignores the state of its lock, so that only the store can reject the write. @param {string} value */
-async function written(value) {
+/** Ignores the state of its lock, so that only the store can reject the write. */
+async function written(value: string) {
   try {
     await db.put(guarded, value, { fence: { lock: name, token } });
     return null;
@@ -39,7 +39,6 @@ async function written(value) {
   }
 }
 
-/** @param {object} response */
-function say(response) {
+function say(response: object) {
   process.stdout.write(`${JSON.stringify(response)}\n`);
 }

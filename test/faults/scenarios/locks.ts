@@ -12,7 +12,7 @@ import type { RecordedResponse } from './recorder.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
-const PROGRAM = fileURLToPath(new URL('lock-holder.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('lock-holder.ts', import.meta.url));
 const LOCK = 'one';
 const WAIT_QUEUE = waitQueuePrefix('lock', LOCK);
 const GUARDED = 'guarded/one';
@@ -78,7 +78,7 @@ function guardedPut(token: number, value: string): Operation {
 }
 
 /**
- * Runs lock-holder.mjs and records its requests in the history. Their results are unknown; the log shows
+ * Runs lock-holder.ts and records its requests in the history. Their results are unknown; the log shows
  * them.
  */
 class Holder implements AsyncDisposable {

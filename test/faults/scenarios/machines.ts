@@ -1,5 +1,5 @@
 /** Rows 26 to 35: faults of a process's clock and disk. */
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { LeaseAudit } from './lease-audit.ts';
 import type { Recorded } from './recorder.ts';
 import { isAcknowledgedWrite } from './recorder.ts';

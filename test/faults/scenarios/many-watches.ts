@@ -1,9 +1,9 @@
 /** Rows 55 and 56: one client that watches without reading, and ten thousand that read. */
 import type { LocalNode } from '../../support/cluster.ts';
 import type { FaultNode } from '../../support/faults/faultable-cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { MIB, residentBytes } from '../../support/process-memory.ts';
-import { percentile } from '../../support/trials/figures.mjs';
+import { percentile } from '../../support/trials/figures.ts';
 import { StalledClient } from '../audit/stalled-client.ts';
 import { WatcherPool } from '../audit/watcher-pool.ts';
 import { processesOf } from './operators.ts';

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import type { FaultNode } from '../../support/faults/faultable-cluster.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { Processes } from '../../support/harness/processes.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { Processes } from '../../support/harness/processes.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 

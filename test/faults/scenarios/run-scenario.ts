@@ -2,7 +2,7 @@
 
 import type { Status } from '../../support/cluster.ts';
 import type { FaultableCluster } from '../../support/faults/faultable-cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { keepEvidence } from './evidence.ts';
 import { LeaderTrace } from './leader-trace.ts';
 import type { StoredLog } from './log-audit.ts';

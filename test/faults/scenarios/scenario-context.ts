@@ -1,7 +1,7 @@
 /** The environment of a scenario: the cluster, the clients' history, and the measurements. */
 
 import type { FaultableCluster, FaultNode, Proof } from '../../support/faults/faultable-cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import type { LeaderTrace } from './leader-trace.ts';
 import type { NodesOf } from './nodes-of.ts';
 import { slowedBytes, stoppedBytes } from './proof-counts.ts';

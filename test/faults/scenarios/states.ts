@@ -8,8 +8,8 @@ import { promisify } from 'node:util';
 
 import { connect } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';

@@ -1,4 +1,4 @@
-/** The result of one scenario of a soak run: one line of JSON that scripts/campaigns/soak.mjs reads. */
+/** The result of one scenario of a soak run: one line of JSON that scripts/campaigns/soak.ts reads. */
 import type { Report } from '../scenarios/scenario.ts';
 import { failuresIn } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';

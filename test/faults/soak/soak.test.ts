@@ -6,7 +6,7 @@ import { startInContainers } from '../../containers/support/cluster.ts';
 import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { reportLines } from '../scenarios/report-lines.ts';
 import { runScenario } from '../scenarios/run-scenario.ts';
 import type { StartCluster } from '../scenarios/scenario.ts';
@@ -15,7 +15,7 @@ import { generatePlan, planLines } from './plan.ts';
 import { soakResultOf } from './soak-result.ts';
 import { soakScenario } from './soak-scenario.ts';
 
-/** The options of a lane, set by scripts/campaigns/soak.mjs. */
+/** The options of a lane, set by scripts/campaigns/soak.ts. */
 interface Lane {
   readonly cluster: 'processes' | 'containers';
   readonly nodes?: 3 | 5;
@@ -59,7 +59,7 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
 
 function laneFrom(text: string | undefined): Lane {
   if (text === undefined) {
-    throw new Error('a lane of a soak is started by npm run soak (scripts/campaigns/soak.mjs)');
+    throw new Error('a lane of a soak is started by npm run soak (scripts/campaigns/soak.ts)');
   }
   const lane: Lane = JSON.parse(text);
   return lane;

@@ -6,11 +6,11 @@ import { build, transform } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { freePorts } from '../../support/harness/free-ports.mjs';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { freePorts } from '../../support/harness/free-ports.ts';
+import { Leftovers } from '../../support/harness/leftovers.ts';
 import { type InstalledPackage, installBothPackages } from '../../support/installed-package.ts';
-import { provideRuntimes, RUNTIMES, VERSIONS } from '../../support/programs/javascript-runtimes.mjs';
+import { provideRuntimes, RUNTIMES, VERSIONS } from '../../support/programs/javascript-runtimes.ts';
 import { readText } from '../../tidy/repository.ts';
 
 const PACKAGES = ['quorate-kv', 'quorate-kv-client'];

@@ -16,7 +16,7 @@ import {
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { replayDirectory } from '../../../src/server/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { startZones } from '../../support/zones.ts';

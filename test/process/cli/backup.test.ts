@@ -11,7 +11,7 @@ import { WITHOUT_VALUES } from '../../../src/server/restore/inspection/offline-s
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 import { quorate, RunningCommand } from './cli-process.ts';

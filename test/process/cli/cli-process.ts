@@ -4,8 +4,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, onTestFailed } from 'vitest';
 
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 

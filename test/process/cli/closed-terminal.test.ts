@@ -9,9 +9,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { initWhile } from '../../support/harness/status.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 const WAIT_TIMEOUT_MS = 30_000;

@@ -7,10 +7,10 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { freeDemoPort } from '../../support/demo.ts';
-import { attempt } from '../../support/engine/command.mjs';
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { isFree } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { attempt } from '../../support/engine/command.ts';
+import { findProgram } from '../../support/engine/system-packages.ts';
+import { isFree } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
@@ -321,7 +321,7 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   await using demo = new RunningCommand(
     args,
     { NO_COLOR: '1' },
-    path.join(import.meta.dirname, 'terminal.mjs'),
+    path.join(import.meta.dirname, 'terminal.ts'),
   );
   const type = async (keys: string, expected: RegExp): Promise<void> => {
     await demo.writeInput(Buffer.from(keys));
@@ -348,7 +348,7 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
 
 test('Ctrl-C during restart does not leave the node stopped', { tags: ['long', 'linux'] }, async () => {
   const args = ['demo', '--nodes', '1', '--port', String(await freeDemoPort(1))];
-  await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.ts'));
   await demo.waitForStdout(/quorate> /u);
   const pid = Number((await demo.waitForStdout(/pid (\d+)/u))[1]);
 
@@ -418,7 +418,7 @@ test.each([
     };
     await writeFile(path.join(dir, 'package.json'), JSON.stringify({ scripts }));
     await mkdir(path.join(dir, 'scripts/build'), { recursive: true });
-    await writeFile(path.join(dir, 'scripts/build/build.mjs'), '');
+    await writeFile(path.join(dir, 'scripts/build/build.ts'), '');
     await symlink(path.join(ROOT, 'dist'), path.join(dir, 'dist'));
     await mkdir(path.join(dir, 'node_modules/.bin'), { recursive: true });
     await symlink(MAIN, path.join(dir, 'node_modules/.bin/quorate'));

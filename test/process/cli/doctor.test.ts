@@ -5,9 +5,9 @@ import { expect, test } from 'vitest';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { link } from '../../support/faults/faultable-cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 

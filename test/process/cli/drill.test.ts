@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { type Cluster, startCluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 const ALLOWED = { env: { QUORATE_DRILLS: 'true' } };

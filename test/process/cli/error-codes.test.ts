@@ -11,8 +11,8 @@ import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { ERROR_CODES } from '../../../src/wire/errors.ts';
 import { type Database, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 
 type Calls = Readonly<Record<string, (db: Database) => Promise<unknown>>>;

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { ROOT } from '../../tidy/repository.ts';
 import { RunningCommand } from './cli-process.ts';
 

@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { endpointsOf } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { startZones, type Zones } from '../../support/zones.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 

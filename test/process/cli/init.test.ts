@@ -12,9 +12,9 @@ import { expect, test } from 'vitest';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate, RunningCommand } from './cli-process.ts';
 
 const BOTH_CASES = /For a new cluster, run quorate init once\. After data loss, do not run init/;

@@ -10,9 +10,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { findProgram } from '../../support/engine/system-packages.mjs';
-import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
+import { findProgram } from '../../support/engine/system-packages.ts';
+import { freeAddresses, freePorts } from '../../support/harness/free-ports.ts';
+import { initWhile } from '../../support/harness/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { RunningCommand } from './cli-process.ts';
 

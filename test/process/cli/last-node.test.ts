@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import { caughtUp } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 import { quorate } from './cli-process.ts';

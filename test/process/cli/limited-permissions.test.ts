@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { quorate } from './cli-process.ts';
 
 test('a login with permissions to only some keys can put a value from standard input, and see its age', async () => {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { MAIN, quorate } from './cli-process.ts';
 
 /** Node.js loads this to scan a CommonJS package that is imported instead of required: 80 ms for `ws`. */

@@ -11,11 +11,11 @@ import { expect, test } from 'vitest';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
 import { CLIENTS } from '../../support/faults/peer-network.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster as AnyCluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster as AnyCluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
-const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
+const TERMINAL = fileURLToPath(new URL('terminal.ts', import.meta.url));
 const CTRL_C = '\u0003';
 
 /**

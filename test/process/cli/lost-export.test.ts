@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 import type { Db } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
 import { type Cluster, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { ROOT } from '../../tidy/repository.ts';
 import { quorate } from './cli-process.ts';
 import { codeBelow } from './operations/page.ts';

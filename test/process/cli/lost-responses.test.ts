@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { EXIT } from '../../../src/cli/terminal/exit-codes.ts';
 import { type Cluster, type Database, planCluster, startCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 import { GRPC_MARK, startLossyProxy } from './lossy-proxy.ts';

@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 
 import { caughtUp } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { endpointsOf } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 const PATIENT = { timeoutMs: 30_000 };

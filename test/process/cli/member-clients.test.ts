@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 
 test('a client keeps its connection while the first node is replaced and another one joins', async () => {

@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 test.each([{ tls: false }, { tls: true }])(

@@ -6,7 +6,7 @@ import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 
 interface Listed {

@@ -4,8 +4,8 @@ import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 
 /** Runs a command with the current endpoints of the cluster. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { JOB_STATUSES } from '../../../src/ops/queue-records.ts';
 import { METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 /** Returns the values of all lines by their names and labels. */
 async function scrape(client: string): Promise<ReadonlyMap<string, number>> {

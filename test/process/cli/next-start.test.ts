@@ -8,7 +8,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { quorate } from './cli-process.ts';
 

@@ -12,8 +12,8 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
-import { readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { link } from '../../support/faults/faultable-cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 

@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 import { sendRecoveryRequest } from '../../../src/cli/recover/recover.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
-import { endpointsOf } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { endpointsOf } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { type CommandResult, quorate } from './cli-process.ts';
 

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
 import { startDemo } from '../../support/demo.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { ROOT } from '../../tidy/repository.ts';
 import { quorate } from './cli-process.ts';
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import type { FailoverRecord } from '../../../src/admin/event-log.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 
 test('the report contains each lost leader, and no transfers', async () => {

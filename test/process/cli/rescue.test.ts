@@ -19,8 +19,8 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { startNode } from '../../../src/server/index.ts';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { MAIN, quorate } from './cli-process.ts';
 
 const DATA = `--data "node's data"`;

@@ -13,7 +13,7 @@ import {
   openOfflineDirectory,
 } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { Machine } from '../../support/faults/machine.ts';
-import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
+import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
 import { put, Store } from '../../unit/kv/store.ts';
 import { backupOf } from '../../unit/server/restore/backups/backup-files.ts';
 import { quorate } from './cli-process.ts';

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { PACKAGE_VERSION } from '../../../src/server/runtime/host/package-files.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const FAULTS = `process.on('SIGWINCH', () => {

@@ -9,7 +9,7 @@ import { connect } from 'quorate-kv';
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 

@@ -13,8 +13,8 @@ import {
   IDENTITY_FILE,
   type IdentityRecord,
 } from '../../../src/storage/directory/identity.ts';
-import { freeAddresses, freePorts, isFree } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses, freePorts, isFree } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate, RunningCommand } from './cli-process.ts';
 
 const NEW_CLUSTER = /bootstrapping a new standalone cluster with a new ID.*fencing tokens are unrelated/u;

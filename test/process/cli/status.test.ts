@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 
 import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 /** Browsers and `fetch` reject this port, but a node can use it. */

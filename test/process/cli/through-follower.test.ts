@@ -14,7 +14,7 @@ import {
   NO_SPONTANEOUS_ELECTION,
   startCluster,
 } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from './cli-process.ts';
 
 const args = ['--advertise', '127.0.0.1:9', '--drills', '--zone', 'a', ...NO_SPONTANEOUS_ELECTION];

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { initWhile } from '../../support/harness/status.ts';
 import { quorate, RunningCommand } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {

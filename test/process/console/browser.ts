@@ -2,7 +2,7 @@ import path from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { expect } from 'vitest';
 
-import { findProgram } from '../../support/engine/system-packages.mjs';
+import { findProgram } from '../../support/engine/system-packages.ts';
 
 /** Prevents the browser's own network requests. */
 const QUIET = [

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { checkLayout, click, openBrowser, waitForText } from './browser.ts';
 

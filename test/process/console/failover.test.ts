@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { openBrowser, TOLERATES_ONE, waitForText } from './browser.ts';

@@ -11,7 +11,7 @@ import { freeDemoPort } from '../../support/demo.ts';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { RunningCommand } from '../cli/cli-process.ts';
 
-const TERMINAL = path.join(import.meta.dirname, '../cli/terminal.mjs');
+const TERMINAL = path.join(import.meta.dirname, '../cli/terminal.ts');
 const PROMPT = 'quorate> ';
 
 /** Hands out the code blocks of a page in their written order, so that a test cannot skip or reorder any. */

@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 const NO_SPACE = ['--disk-reserve-bytes', String(2 ** 40)];

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 import { type ConnectOptions, connect, QuorateError } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate, RunningCommand } from '../cli/cli-process.ts';
 
 const RULES = `

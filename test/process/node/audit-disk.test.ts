@@ -10,8 +10,8 @@ import { expect, test } from 'vitest';
 
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { AuditFile } from '../../../src/server/access/audit/audit-file.ts';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { SmallDisk } from '../../support/small-disk.ts';
 
 const RECORDS = 1_000;

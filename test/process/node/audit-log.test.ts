@@ -12,7 +12,7 @@ import { connect } from '../../../src/client/index.ts';
 import { derivePasswordKey } from '../../../src/server/access/authentication/passwords.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 test('the audit log names the principals that logged in, wrote, read, were rejected or administered, and contains no values', async () => {

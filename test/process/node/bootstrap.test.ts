@@ -11,8 +11,8 @@ import {
   planCluster,
   startCluster,
 } from '../../support/cluster.ts';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 test('a wiped node does not vote before it has caught up, whatever its role was', async () => {
   await using cluster = await startCluster();

@@ -8,11 +8,11 @@ import { leaderInboundBlocked, leaderIsolated } from '../../faults/scenarios/par
 import type { RunOptions } from '../../faults/scenarios/run-scenario.ts';
 import { runScenario } from '../../faults/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../../faults/scenarios/scenario.ts';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../../simulator/mutants/canaries.mjs';
-import { editsOf } from '../../simulator/mutants/mutant.mjs';
-import { Build } from '../../support/edited-build.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../../simulator/mutants/canaries.ts';
+import { editsOf } from '../../simulator/mutants/mutant.ts';
+import { Build } from '../../support/edited-build.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 
 /**
  * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { connect } from 'quorate-kv';
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 
 const KEYS = 2_000;
 const BUDGET_BYTES = 128 * 1_024;

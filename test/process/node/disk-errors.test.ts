@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { compileLibrary } from '../../support/faults/compile-library.ts';
 import { type FileFault, TracedNode } from '../../support/faults/file-faults.ts';
-import { ProcessGroup } from '../../support/harness/process-group.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { ProcessGroup } from '../../support/harness/process-group.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 const ALWAYS = 1_000_000;
 

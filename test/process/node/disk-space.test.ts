@@ -10,7 +10,7 @@ import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
 import type { Cluster, Database, LocalNode } from '../../support/cluster.ts';
 import { ClusterOnDisks } from '../../support/cluster-on-disks.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { milliseconds, report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import type { SettingKey } from '../../../src/server/config/setting-definitions.ts';
 import { type NodeSettingOptions, startNode } from '../../../src/server/index.ts';
-import { freePorts } from '../../support/harness/free-ports.mjs';
+import { freePorts } from '../../support/harness/free-ports.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 const BUILT_SERVER = new URL('../../../dist/server/index.js', import.meta.url).href;

@@ -13,11 +13,11 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { Machine } from '../../support/faults/machine.ts';
-import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { Leftovers } from '../../support/harness/leftovers.mjs';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { initWhile } from '../../support/harness/status.mjs';
+import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { Leftovers } from '../../support/harness/leftovers.ts';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { initWhile } from '../../support/harness/status.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 /** Longer than a process waits for its output by default. */

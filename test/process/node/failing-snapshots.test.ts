@@ -7,8 +7,8 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 test('a node that cannot write a snapshot serves on, and raises an alarm until it has written one', async () => {

@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 interface Fork {

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { QuorateError } from '../../../src/client/index.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Database, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 const HEAP_MIB = 96;

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { anonymousBytes } from '../../support/process-memory.ts';
 
 const DATA_BYTES = 400 * 1_024 * 1_024;

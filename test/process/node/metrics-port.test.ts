@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { ADMIN_REQUEST_HEADER, CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 const UPGRADE = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-protocol': CLIENT_SUBPROTOCOL };

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 test('when members move with their data, the others find them without a restart', async () => {
   await using cluster = await startCluster();

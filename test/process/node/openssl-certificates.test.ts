@@ -16,8 +16,8 @@ import { connect } from '../../../src/client/index.ts';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate, RunningCommand } from '../cli/cli-process.ts';
 
 const CA = ['basicConstraints=critical,CA:TRUE'];

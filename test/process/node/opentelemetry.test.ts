@@ -6,7 +6,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 
 import { traceQuorate } from '../../../examples/service/tracing.ts';
 import { connect, type Job } from '../../../src/client/index.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
 
 const exporter = new InMemorySpanExporter();
 const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });

@@ -13,8 +13,8 @@ import type { JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { FEATURE_LEVELS, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { readStatus } from '../../support/harness/status.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { readStatus } from '../../support/harness/status.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 
 const INCARNATION = 'a'.repeat(32);

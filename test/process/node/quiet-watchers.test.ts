@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 test('a quiet watch, cache and lock waiter survive a compaction and a reconnect', {
   tags: ['long'],

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-const REAPER = fileURLToPath(new URL('../../support/harness/reaper.mjs', import.meta.url));
+const REAPER = fileURLToPath(new URL('../../support/harness/reaper.ts', import.meta.url));
 
 test('the reaper terminates the processes of a registered directory, also those that were not registered', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-reaper-'));

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type Database, type Status, startCluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import type { Milestone } from '../../support/milestones.ts';
 import { differences, type LoadResult, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 import { milliseconds, report } from '../../support/report.ts';

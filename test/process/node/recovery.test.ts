@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 
 const LOAD = { inFlight: 64, milestones: [] };

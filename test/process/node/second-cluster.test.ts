@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
-import { startArgs } from '../../support/harness/local-node.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startArgs } from '../../support/harness/local-node.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { type CommandResult, quorate } from '../cli/cli-process.ts';
 
 /**

@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { minMemoryFor } from '../../../src/server/config/memory-allocation.ts';
-import { Cluster } from '../../support/harness/cluster.mjs';
-import { MemoryLimit } from '../../support/harness/memory-limit.mjs';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { MemoryLimit } from '../../support/harness/memory-limit.ts';
 
 const MIB = 1_024 * 1_024;
 const WRITERS = 16;

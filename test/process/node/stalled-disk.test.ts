@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 
 const LONGER_THAN_THE_TEST_MS = 600_000;

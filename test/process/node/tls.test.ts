@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import type { Cluster, LocalNode } from '../../support/cluster.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { quorate } from '../cli/cli-process.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect } from 'vitest';
 
 import type { Database } from '../../support/cluster.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 type Call = 'work' | 'lead' | 'watch' | 'cache';
 

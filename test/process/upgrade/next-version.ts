@@ -1,5 +1,5 @@
 import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../../src/wire/versions.ts';
-import type { Edit } from '../../support/source-edits.mjs';
+import type { Edit } from '../../support/source-edits.ts';
 
 const { min: MIN_LEVEL, max: LEVEL } = FEATURE_LEVELS;
 const NEXT_LEVEL = LEVEL + 1;

@@ -6,8 +6,8 @@ import { writeChecksumHeader } from '../../../src/storage/contract/checksum-head
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { fingerprint } from '../../property/storage/corrupt-files.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { freePorts } from '../../support/harness/free-ports.mjs';
-import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.mjs';
+import { freePorts } from '../../support/harness/free-ports.ts';
+import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { quorate, RunningCommand } from '../cli/cli-process.ts';
 

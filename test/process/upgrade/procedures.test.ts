@@ -7,8 +7,8 @@ import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { Build } from '../../support/edited-build.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { Build } from '../../support/edited-build.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { LongRunningCalls } from './long-running-calls.ts';
 import { NEXT_RELEASE, NEXT_VERSION } from './next-version.ts';

@@ -8,15 +8,15 @@ import { encodeLogPage } from '../../../src/server/restore/archive/log-page.ts';
 import { openBackup } from '../../../src/server/restore/backups/read-backup.ts';
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { planCluster, startCluster } from '../../support/cluster.ts';
-import { contentsOf } from '../../support/store-contents.mjs';
-import { builtLevel, formatTables } from '../../support/versions/format-tables.mjs';
+import { contentsOf } from '../../support/store-contents.ts';
+import { builtLevel, formatTables } from '../../support/versions/format-tables.ts';
 import {
   CHECKSUMS_FILE,
   checksumsOf,
   RECORDINGS,
   recordedVersions,
   unpack,
-} from '../../support/versions/recordings.mjs';
+} from '../../support/versions/recordings.ts';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { FRAMES, OPERATION_FORMATS } from '../../unit/wire/formats.ts';
@@ -137,11 +137,7 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
     });
 
     test('the recorder refuses to record again', async () => {
-      await using recorder = new RunningCommand(
-        [],
-        {},
-        path.join(ROOT, 'scripts/release/record-version.mjs'),
-      );
+      await using recorder = new RunningCommand([], {}, path.join(ROOT, 'scripts/release/record-version.ts'));
       expect(await recorder.ended).toMatchObject({ code: 1, err: expect.stringContaining('never renewed') });
     });
   },

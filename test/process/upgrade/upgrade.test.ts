@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { Build } from '../../support/edited-build.mjs';
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
-import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.mjs';
+import { Build } from '../../support/edited-build.ts';
+import { waitFor } from '../../support/harness/wait-for.ts';
+import { SteadyWriter } from '../../support/trials/steady-writer.ts';
+import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.ts';
 import { NEXT_RELEASE, NEXT_VERSION, RELEASE } from './next-version.ts';
 
 const TIMEOUT_MS = 300_000;

@@ -1,8 +1,9 @@
-/** @type {import('./mutant.mjs').Detector} */
-const SIMULATED = { simulator: { load: 'light', kinds: ['other-rules'] } };
+import type { Detector, Mutant } from './mutant.ts';
 
-/** Mutants in the server's access rules. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const ACCESS_RULES = [
+const SIMULATED: Detector = { simulator: { load: 'light', kinds: ['other-rules'] } };
+
+/** Mutants in the server's access rules. */
+export const ACCESS_RULES: readonly Mutant[] = [
   {
     name: 'server-rules-anyone-administers',
     effect:

@@ -1,5 +1,7 @@
-/** Mutants in the adapters of HTTP and etcd. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const ADAPTERS = [
+/** Mutants in the adapters of HTTP and etcd. */
+import type { Mutant } from './mutant.ts';
+
+export const ADAPTERS: readonly Mutant[] = [
   {
     name: 'adapter-etcd-header-ahead-of-records',
     effect:

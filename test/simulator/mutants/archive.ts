@@ -1,10 +1,10 @@
 /** Mutants of the log archive, and of a restore from it. */
+import type { Detector, Mutant } from './mutant.ts';
 
-/** With all protocols, every seed has the archive job. @type {import('./mutant.mjs').Detector} */
-const WITH_ARCHIVE = { simulator: { protocols: 'all', size: 3, kinds: ['crash'] } };
+/** With all protocols, every seed has the archive job. */
+const WITH_ARCHIVE: Detector = { simulator: { protocols: 'all', size: 3, kinds: ['crash'] } };
 
-/** @type {readonly import('./mutant.mjs').Mutant[]} */
-export const ARCHIVE = [
+export const ARCHIVE: readonly Mutant[] = [
   {
     name: 'archive-uncommitted-entry',
     effect:

@@ -2,9 +2,9 @@
  * Mutants that test/process/node/canaries.test.ts injects into real processes. The simulator tests similar
  * ones.
  */
+import type { SourceMutation } from './mutant.ts';
 
-/** @type {import('./mutant.mjs').SourceMutation} */
-export const LOCAL_READS = {
+export const LOCAL_READS: SourceMutation = {
   name: 'canary-local-reads',
   effect:
     'Canary: a node answers linearizable reads at once from its own state, like local reads. A disconnected leader, or a node that is behind, returns old values.',
@@ -13,8 +13,7 @@ export const LOCAL_READS = {
   replace: 'this.#respond(request, 0); }',
 };
 
-/** @type {import('./mutant.mjs').SourceMutation} */
-export const NO_CHECK_QUORUM = {
+export const NO_CHECK_QUORUM: SourceMutation = {
   name: 'canary-no-check-quorum',
   effect:
     'Canary: a leader without connections never steps down: neither because no quorum answers (CheckQuorum) nor because its entries make no progress, which would have the same effect a second later.',

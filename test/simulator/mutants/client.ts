@@ -1,5 +1,7 @@
-/** Mutants in the SDK. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const CLIENT = [
+/** Mutants in the SDK. */
+import type { Mutant } from './mutant.ts';
+
+export const CLIENT: readonly Mutant[] = [
   {
     name: 'client-responses-matched-by-kind',
     effect:

@@ -1,15 +1,14 @@
 /**
  * Mutants that give a cluster a second history, or let two histories mix. The mutants of a restore are in
- * kv.mjs.
+ * kv.ts.
  */
+import type { Detector, Mutant } from './mutant.ts';
 
-/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./mutant.mjs').Detector} */
-function simulated(kinds, size) {
+function simulated(kinds: readonly string[], size?: number): Detector {
   return { simulator: { load: 'light', kinds, ...(size === undefined ? {} : { size }) } };
 }
 
-/** @type {readonly import('./mutant.mjs').Mutant[]} */
-export const HISTORIES = [
+export const HISTORIES: readonly Mutant[] = [
   {
     name: 'history-empty-initial-members-found',
     effect:

@@ -1,5 +1,7 @@
-/** Mutants in the state machine. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const KV = [
+/** Mutants in the state machine. */
+import type { Mutant } from './mutant.ts';
+
+export const KV: readonly Mutant[] = [
   {
     name: 'kv-import-batch-applied-again',
     effect: 'A late copy of a batch puts older records back, and the import cannot finish.',

@@ -1,19 +1,19 @@
 /** The table of mutants, from one file for each area. */
-import { ACCESS_RULES } from './access-rules.mjs';
-import { ADAPTERS } from './adapters.mjs';
-import { ARCHIVE } from './archive.mjs';
-import { CLIENT } from './client.mjs';
-import { HISTORIES } from './histories.mjs';
-import { KV } from './kv.mjs';
-import { PLACEMENT } from './placement.mjs';
-import { PROGRESS } from './progress.mjs';
-import { QUEUES } from './queues.mjs';
-import { RAFT } from './raft.mjs';
-import { RECOVERY } from './recovery.mjs';
-import { SERVER } from './server.mjs';
-import { STORAGE } from './storage.mjs';
-import { TRANSACTIONS } from './transactions.mjs';
-import { WIRE } from './wire.mjs';
+import { ACCESS_RULES } from './access-rules.ts';
+import { ADAPTERS } from './adapters.ts';
+import { ARCHIVE } from './archive.ts';
+import { CLIENT } from './client.ts';
+import { HISTORIES } from './histories.ts';
+import { KV } from './kv.ts';
+import { PLACEMENT } from './placement.ts';
+import { PROGRESS } from './progress.ts';
+import { QUEUES } from './queues.ts';
+import { RAFT } from './raft.ts';
+import { RECOVERY } from './recovery.ts';
+import { SERVER } from './server.ts';
+import { STORAGE } from './storage.ts';
+import { TRANSACTIONS } from './transactions.ts';
+import { WIRE } from './wire.ts';
 
 export const MUTANTS = [
   ...CLIENT,
@@ -33,8 +33,7 @@ export const MUTANTS = [
   ...WIRE,
 ];
 
-/** @param {string} name */
-export function mutantNamed(name) {
+export function mutantNamed(name: string) {
   const mutant = MUTANTS.find((each) => each.name === name);
   if (mutant === undefined)
     throw new Error(`no mutant is called "${name}"; test/simulator/mutants lists them`);

@@ -1,15 +1,11 @@
 /** Mutants in the choice of voters and leaders by zone, and in replicas. */
+import type { Detector, Mutant } from './mutant.ts';
 
-/**
- * The simulator finds such mutants too, but needs about ten seeds.
- * @type {import('./mutant.mjs').Detector}
- */
-const RULES = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
-/** @type {import('./mutant.mjs').Detector} */
-const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };
+/** The simulator finds such mutants too, but needs about ten seeds. */
+const RULES: Detector = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
+const SCRIPTED: Detector = { test: 'test/property/sim/placement.test.ts' };
 
-/** @type {readonly import('./mutant.mjs').Mutant[]} */
-export const PLACEMENT = [
+export const PLACEMENT: readonly Mutant[] = [
   {
     name: 'placement-absent-voter-dropped',
     effect: 'An absent voter loses its vote although its zone has no spare, so the number of voters shrinks.',

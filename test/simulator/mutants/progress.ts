@@ -1,16 +1,13 @@
-/**
- * @param {string} kind @param {string} invariant @param {number} firstSeed
- * @returns {import('./mutant.mjs').Detector}
- */
-function violates(kind, invariant, firstSeed) {
+import type { Detector, Mutant } from './mutant.ts';
+
+function violates(kind: string, invariant: string, firstSeed: number): Detector {
   return { simulator: { load: 'light', kinds: [kind] }, invariant, firstSeed };
 }
 
 /**
  * Mutants with which a client, failovers or a faulty minority hold up the others (test/simulator/swarm/progress).
- * @type {readonly import('./mutant.mjs').Mutant[]}
  */
-export const PROGRESS = [
+export const PROGRESS: readonly Mutant[] = [
   {
     name: 'progress-grace-without-maximum',
     effect: 'The lock of a dead client is never released while leadership keeps moving.',

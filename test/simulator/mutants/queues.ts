@@ -1,13 +1,11 @@
-/** @param {string} invariant @returns {import('./mutant.mjs').Detector} */
-function violates(invariant) {
+import type { Detector, Mutant } from './mutant.ts';
+
+function violates(invariant: string): Detector {
   return { simulator: { load: 'light', kinds: ['queue'] }, invariant };
 }
 
-/**
- * Mutants in queues: at least one for each invariant of test/simulator/swarm/queue.
- * @type {readonly import('./mutant.mjs').Mutant[]}
- */
-export const QUEUES = [
+/** Mutants in queues: at least one for each invariant of test/simulator/swarm/queue. */
+export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-push-survives-rollback',
     effect: 'A transaction fails after its push, and the job runs without the data that it belongs to.',

@@ -1,5 +1,7 @@
-/** Mutants in the Raft core. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const RAFT = [
+/** Mutants in the Raft core. */
+import type { Mutant } from './mutant.ts';
+
+export const RAFT: readonly Mutant[] = [
   {
     name: 'raft-aba-over-ack',
     effect:

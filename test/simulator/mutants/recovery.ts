@@ -2,14 +2,12 @@
  * Mutants of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow
  * it.
  */
+import type { Detector, Mutant } from './mutant.ts';
 
-/** @type {import('./mutant.mjs').Detector} */
-const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
-/** @type {import('./mutant.mjs').Detector} */
-const PROCEDURE = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
+const SIMULATED: Detector = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
+const PROCEDURE: Detector = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
 
-/** @type {readonly import('./mutant.mjs').Mutant[]} */
-export const RECOVERY = [
+export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-position-read-before-retiring',
     effect:

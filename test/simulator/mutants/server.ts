@@ -1,5 +1,7 @@
-/** Mutants in the server. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const SERVER = [
+/** Mutants in the server. */
+import type { Mutant } from './mutant.ts';
+
+export const SERVER: readonly Mutant[] = [
   {
     name: 'server-age-from-response',
     effect:

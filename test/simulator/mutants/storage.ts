@@ -1,5 +1,7 @@
-/** Mutants in storage. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const STORAGE = [
+/** Mutants in storage. */
+import type { Mutant } from './mutant.ts';
+
+export const STORAGE: readonly Mutant[] = [
   {
     name: 'storage-check-skips-last-block',
     effect: 'When the log is checked again, corruption in its last block is not detected.',

@@ -1,3 +1,5 @@
+import type { Detector, Mutant } from './mutant.ts';
+
 const RANGE_READS = 'src/client/keyspace/range-reads.ts';
 const TRANSACT = 'src/client/keyspace/transact.ts';
 const WRITE_BUFFER = 'src/client/keyspace/write-buffer.ts';
@@ -6,16 +8,14 @@ const SNAPSHOT = 'a transaction reads one current snapshot';
 const BOTH_COMPARISONS =
   "return [count, { target, operator: '<', operand: { type: 'modRevision', number: revision + 1 } }];";
 
-/** @param {string} invariant @returns {import('./mutant.mjs').Detector} */
-function violates(invariant) {
+function violates(invariant: string): Detector {
   return { simulator: { load: 'light', kinds: ['range-transactions'] }, invariant };
 }
 
 /**
  * Mutants in the range reads and deletes of `transact`: at least one for each invariant of test/simulator/swarm/transact.
- * @type {readonly import('./mutant.mjs').Mutant[]}
  */
-export const TRANSACTIONS = [
+export const TRANSACTIONS: readonly Mutant[] = [
   {
     name: 'transact-range-ignores-inserts',
     effect:

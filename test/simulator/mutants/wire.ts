@@ -1,5 +1,7 @@
-/** Mutants in the codecs. @type {readonly import('./mutant.mjs').Mutant[]} */
-export const WIRE = [
+/** Mutants in the codecs. */
+import type { Mutant } from './mutant.ts';
+
+export const WIRE: readonly Mutant[] = [
   {
     name: 'wire-hint-reads-as-match',
     effect:

@@ -6,25 +6,26 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { JsonTestResults } from 'vitest/reporters';
 
-import { Build } from '../../support/edited-build.mjs';
-import { numberOf } from '../../support/number-of.mjs';
-import { ROOT } from '../../support/source-edits.mjs';
-import { editsOf } from '../mutants/mutant.mjs';
-import { SeedProcess, seedRange } from './run-seeds.mjs';
+import { Build } from '../../support/edited-build.ts';
+import { numberOf } from '../../support/number-of.ts';
+import { ROOT } from '../../support/source-edits.ts';
+import type { Mutant } from '../mutants/mutant.ts';
+import { editsOf } from '../mutants/mutant.ts';
+import type { Job } from './run-seeds.ts';
+import { SeedProcess, seedRange } from './run-seeds.ts';
 
-/**
- * @typedef {import('../mutants/mutant.mjs').Mutant} Mutant
- * @typedef {import('./run-seeds.mjs').Job} Job
- * `by` is "simulator" or a test file, and `what` the violated invariant or the title of the failed test.
- *   `seed` found the mutant, as the last of `tries` seeds.
- * @typedef {{
- *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number,
- *   readonly tries: number,
- * }} Found
- * `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector.
- * @typedef {Found | { readonly type: 'missed' | 'skipped', readonly why: string }} Result
- */
+/** `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector. */
+export type Found = {
+  readonly type: 'found';
+  readonly by: string;
+  readonly what: string;
+  readonly seed: number;
+  readonly tries: number;
+};
+
+export type Result = Found | { readonly type: 'missed' | 'skipped'; readonly why: string };
 
 /**
  * The most seeds that the simulator gets for one mutant. A change to the code gives each seed another
@@ -49,30 +50,27 @@ const BRIEF_RUN = [
 /** A mutant can cause an endless loop, which the timeout of a test cannot interrupt. */
 const MAX_TEST_FILE_MS = 300_000;
 const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
-const CONFIG = path.join(import.meta.dirname, 'vitest.config.mjs');
+const CONFIG = path.join(import.meta.dirname, 'vitest.config.ts');
 
 export class MutationRunner {
   #baselineEntry;
   #freshSeed =
     process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
-  /** Processes of the baseline build that run no seed at the moment. @type {SeedProcess[]} */
-  #idle = [];
-  /**
-   * Many mutants are found by the same seed, which runs only once without a mutant.
-   * @type {Map<string, Promise<void>>}
-   */
-  #controls = new Map();
+  /** Processes of the baseline build that run no seed at the moment. */
+  #idle: SeedProcess[] = [];
+  /** Many mutants are found by the same seed, which runs only once without a mutant. */
+  #controls: Map<string, Promise<void>> = new Map();
 
-  /** @param {string} baselineEntry `entry` of a build without mutants */
-  constructor(baselineEntry) {
+  /** @param baselineEntry `entry` of a build without mutants */
+  constructor(baselineEntry: string) {
     this.#baselineEntry = baselineEntry;
   }
 
   /**
    * Tries one seed after another until the mutant is found. Throws if a failure is not due to the mutant.
-   * @param {Mutant} mutant @param {number} [budget] the most seeds @returns {Promise<Result>}
+   * @param budget the most seeds
    */
-  async testMutant(mutant, budget) {
+  async testMutant(mutant: Mutant, budget?: number): Promise<Result> {
     const { detector } = mutant;
     if ('nothing' in detector) return { type: 'skipped', why: detector.nothing };
     if ('test' in detector) {
@@ -95,13 +93,7 @@ export class MutationRunner {
     await Promise.all(this.#idle.splice(0).map((runner) => runner.close()));
   }
 
-  /**
-   * @param {SeedProcess} runner
-   * @param {readonly Job[]} jobs
-   * @param {string} [invariant]
-   * @returns {Promise<Result>}
-   */
-  async #simulate(runner, jobs, invariant) {
+  async #simulate(runner: SeedProcess, jobs: readonly Job[], invariant?: string): Promise<Result> {
     for (const [index, job] of jobs.entries()) {
       const outcome = await runner.run(job);
       if (outcome.type === 'held') continue;
@@ -119,8 +111,7 @@ export class MutationRunner {
     return { type: 'missed', why: `${jobs.length} seeds from ${jobs[0]?.seed} on ${missed}` };
   }
 
-  /** @param {Job} job */
-  async #passWithoutMutant(job) {
+  async #passWithoutMutant(job: Job) {
     const runner = this.#idle.pop() ?? new SeedProcess(this.#baselineEntry);
     const outcome = await runner.run(job);
     if (outcome.type !== 'held') {
@@ -134,16 +125,12 @@ export class MutationRunner {
   }
 }
 
-/** @param {string} message @returns {Result} */
-function staleEdit(message) {
+function staleEdit(message: string): Result {
   return { type: 'missed', why: `its edit uses a name that no longer exists: ${message.split('\n')[0]}` };
 }
 
-/**
- * The file's own tier runs the first seed without the mutant. A later seed is run without it here.
- * @param {Mutant} mutant @param {string} file @param {readonly number[]} seeds @returns {Promise<Result>}
- */
-async function runTests(mutant, file, seeds) {
+/** The file's own tier runs the first seed without the mutant. A later seed is run without it here. */
+async function runTests(mutant: Mutant, file: string, seeds: readonly number[]): Promise<Result> {
   for (const [index, seed] of seeds.entries()) {
     const { success, testResults } = await reportOf(mutant, file, seed);
     if (success) continue;
@@ -170,18 +157,13 @@ async function runTests(mutant, file, seeds) {
   return { type: 'missed', why: `${file} passes` };
 }
 
-/**
- * @param {Mutant | null} mutant @param {string} file @param {number} seed
- * @returns {Promise<import('vitest/reporters').JsonTestResults>}
- */
-async function reportOf(mutant, file, seed) {
+async function reportOf(mutant: Mutant | null, file: string, seed: number): Promise<JsonTestResults> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-mutant-'));
   const report = path.join(dir, 'report.json');
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
   const env = { ...process.env, QUORATE_MUTANT: mutant?.name ?? '', QUORATE_SEED: `${seed}` };
   try {
-    /** @type {Error | null} */
-    const cause = await new Promise((resolve) => {
+    const cause: Error | null = await new Promise((resolve) => {
       execFile(process.execPath, args, { cwd: ROOT, env, timeout: MAX_TEST_FILE_MS }, resolve);
     });
     const text = await readFile(report, 'utf8').catch(() => {
@@ -193,8 +175,11 @@ async function reportOf(mutant, file, seed) {
   }
 }
 
-/** Returns one line about a run. @param {string} name of the mutant @param {Result} result */
-export function lineOf(name, result) {
+/**
+ * Returns one line about a run.
+ * @param name of the mutant
+ */
+export function lineOf(name: string, result: Result) {
   if (result.type !== 'found') {
     return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no detector'}: ${result.why}`;
   }
@@ -202,12 +187,8 @@ export function lineOf(name, result) {
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }
 
-/**
- * Returns how many of `count` mutants were found, and by what.
- * @param {readonly Result[]} results
- * @param {number} count
- */
-export function summaryOf(results, count) {
+/** Returns how many of `count` mutants were found, and by what. */
+export function summaryOf(results: readonly Result[], count: number) {
   const found = results.filter((result) => result.type === 'found');
   const simulated = found.filter(({ by }) => by === 'simulator').length;
   const skipped = results.filter(({ type }) => type === 'skipped').length;

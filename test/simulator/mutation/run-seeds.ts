@@ -3,28 +3,44 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 
-/**
- * @typedef {import('../index.ts').RunResult} RunResult
- * `kinds` of faults as `npm run sim` spells them.
- * @typedef {{
- *   readonly minutes: number, readonly size?: number, readonly load?: 'full' | 'light' | 'heavy',
- *   readonly snapshots?: 'often' | 'never', readonly watches?: 'often' | 'never',
- *   readonly locks?: 'often' | 'never', readonly extras?: 'often' | 'never',
- *   readonly reads?: 'every' | 'plain', readonly kinds?: readonly string[],
- *   readonly protocols?: 'all' | 'websocket', readonly expiry?: 'often' | 'never',
- * }} Options
- * @typedef {Options & { readonly seed: number }} Job
- * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs:
- *   number }} Held
- * @typedef {{
- *   readonly type: 'broken', readonly seed: number, readonly signature: string, readonly message: string,
- *   readonly cpuMs: number,
- * }} Broken
- * @typedef {{ readonly type: 'stuck', readonly seed: number, readonly why: string }} Stuck
- * @typedef {Held | Broken | Stuck} Outcome
- */
+import type { RunResult } from '../index.ts';
 
-const CHILD = path.join(import.meta.dirname, 'seeds-child.mjs');
+export type Options = {
+  readonly minutes: number;
+  readonly size?: number;
+  readonly load?: 'full' | 'light' | 'heavy';
+  readonly snapshots?: 'often' | 'never';
+  readonly watches?: 'often' | 'never';
+  readonly locks?: 'often' | 'never';
+  readonly extras?: 'often' | 'never';
+  readonly reads?: 'every' | 'plain';
+  readonly kinds?: readonly string[];
+  readonly protocols?: 'all' | 'websocket';
+  readonly expiry?: 'often' | 'never';
+};
+
+export type Job = Options & { readonly seed: number };
+
+export type Held = {
+  readonly type: 'held';
+  readonly seed: number;
+  readonly result: RunResult;
+  readonly cpuMs: number;
+};
+
+export type Broken = {
+  readonly type: 'broken';
+  readonly seed: number;
+  readonly signature: string;
+  readonly message: string;
+  readonly cpuMs: number;
+};
+
+export type Stuck = { readonly type: 'stuck'; readonly seed: number; readonly why: string };
+
+export type Outcome = Held | Broken | Stuck;
+
+const CHILD = path.join(import.meta.dirname, 'seeds-child.ts');
 const MAX_HEAP_MB = 1_024;
 /**
  * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine
@@ -42,8 +58,11 @@ export class SeedProcess {
   #ended;
   #failureReason = '';
 
-  /** @param {string} entry `sim/index.js` of a build @param {readonly string[]} flags of V8 */
-  constructor(entry, flags = []) {
+  /**
+   * @param entry `sim/index.js` of a build
+   * @param flags of V8
+   */
+  constructor(entry: string, flags: readonly string[] = []) {
     const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', ...flags, CHILD, entry];
     this.#child = spawn(process.execPath, args);
     this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
@@ -55,12 +74,8 @@ export class SeedProcess {
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
 
-  /**
-   * The outcome is `stuck` if the process ends or hangs; it then runs no more seeds.
-   * @param {Job} job
-   * @returns {Promise<Outcome>}
-   */
-  async run(job) {
+  /** The outcome is `stuck` if the process ends or hangs; it then runs no more seeds. */
+  async run(job: Job): Promise<Outcome> {
     const silence = setTimeout(() => {
       this.#failureReason = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;
       this.#child.kill('SIGKILL');
@@ -79,7 +94,6 @@ export class SeedProcess {
   }
 }
 
-/** @param {number} from @param {number} count @returns {readonly number[]} */
-export function seedRange(from, count) {
+export function seedRange(from: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => (from + i) >>> 0);
 }

@@ -1,23 +1,35 @@
 /**
  * Runs seeds on the build whose `sim/index.js` is its argument. Reads one job in each line of standard input,
- * and prints each outcome as a line of JSON. Started by run-seeds.mjs.
+ * and prints each outcome as a line of JSON. Started by run-seeds.ts.
  */
 import { createInterface } from 'node:readline';
 
-/** @type {typeof import('../index.ts')} */
-const { FAULT_KINDS, runSeed } = await import(process.argv[2] ?? '');
+import type { SeedVerdict } from '../index.ts';
+import type { Job, Options } from './run-seeds.ts';
+
+const { FAULT_KINDS, runSeed }: typeof import('../index.ts') = await import(process.argv[2] ?? '');
 
 for await (const line of createInterface({ input: process.stdin })) {
-  /** @type {import('./run-seeds.mjs').Job} */
-  const job = JSON.parse(line);
+  const job: Job = JSON.parse(line);
   const before = process.cpuUsage();
   const verdict = await runSeed(job.seed, { plan: planOf(job) });
   const { user, system } = process.cpuUsage(before);
   process.stdout.write(`${JSON.stringify({ ...told(job.seed, verdict), cpuMs: (user + system) / 1_000 })}\n`);
 }
 
-/** @param {import('./run-seeds.mjs').Options} options */
-function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, protocols, expiry, kinds }) {
+function planOf({
+  minutes,
+  size,
+  load,
+  snapshots,
+  reads,
+  watches,
+  locks,
+  extras,
+  protocols,
+  expiry,
+  kinds,
+}: Options) {
   return {
     durationMs: minutes * 60_000,
     ...(size === undefined ? {} : { size }),
@@ -33,15 +45,13 @@ function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras,
   };
 }
 
-/** @param {string} name */
-function kindOf(name) {
+function kindOf(name: string) {
   const kind = FAULT_KINDS.find((each) => each.replaceAll(' ', '-') === name);
   if (kind === undefined) throw new Error(`there is no fault ${name}`);
   return kind;
 }
 
-/** @param {number} seed @param {import('../index.ts').SeedVerdict} verdict */
-function told(seed, verdict) {
+function told(seed: number, verdict: SeedVerdict) {
   switch (verdict.type) {
     case 'held':
       return { type: 'held', seed, result: verdict.result };

@@ -1,14 +1,14 @@
 /**
  * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is applied
- * while vitest loads the files. Used by mutation-runner.mjs.
+ * while vitest loads the files. Used by mutation-runner.ts.
  */
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 import { plainExports } from '../../support/plain-exports.ts';
-import { editedSources, ROOT } from '../../support/source-edits.mjs';
-import { editsOf } from '../mutants/mutant.mjs';
-import { mutantNamed } from '../mutants/mutants.mjs';
+import { editedSources, ROOT } from '../../support/source-edits.ts';
+import { editsOf } from '../mutants/mutant.ts';
+import { mutantNamed } from '../mutants/mutants.ts';
 
 const mutantName = process.env['QUORATE_MUTANT'] ?? '';
 const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutantName)));

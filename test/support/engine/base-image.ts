@@ -1,7 +1,7 @@
-import { attempt, run } from './command.mjs';
-import { EngineMissing } from './missing.mjs';
+import { attempt, run } from './command.ts';
+import { EngineMissing } from './missing.ts';
 
-/** @typedef {Readonly<Record<string, string>>} Env */
+export type Env = Readonly<Record<string, string>>;
 
 const BUILT = new URL('../../../dist/testing/containers/', import.meta.url).href;
 /**
@@ -18,12 +18,8 @@ const result = await ensureBaseImage(engine).then(
 await engine.close();
 console.log(JSON.stringify(result));`;
 
-/**
- * Returns the name of the base image of `quorate-kv/testing`, which has Node.js.
- * @param {Env} env
- * @returns {Promise<string>}
- */
-export async function ensureBaseImage(env) {
+/** Returns the name of the base image of `quorate-kv/testing`, which has Node.js. */
+export async function ensureBaseImage(env: Env): Promise<string> {
   const { image, missing } = JSON.parse(
     await run(process.execPath, ['--input-type=module', '--eval', PROGRAM], { env, showsStderr: true }),
   );
@@ -31,8 +27,7 @@ export async function ensureBaseImage(env) {
   return image;
 }
 
-/** @param {string} name @param {Env} env @returns {Promise<string | null>} */
-export async function imageId(name, env) {
+export async function imageId(name: string, env: Env): Promise<string | null> {
   return (
     (await attempt('docker', ['image', 'inspect', '--format', '{{.Id}}', name], { env }))?.trim() ?? null
   );

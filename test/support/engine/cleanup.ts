@@ -1,13 +1,13 @@
-import { linesOf, run } from './command.mjs';
+import { linesOf, run } from './command.ts';
 
 /** The label of every container, network and volume of the container tests. */
 export const LABEL = 'dev.quorate.test';
 
 /**
  * Removes everything with our label. Networks and volumes are removed after the containers that use them.
- * @param {Readonly<Record<string, string>>} env @returns {Promise<number>} how many things there were
+ * @returns how many things there were
  */
-export async function removeLeftovers(env) {
+export async function removeLeftovers(env: Readonly<Record<string, string>>): Promise<number> {
   const filter = ['--quiet', '--filter', `label=${LABEL}`];
   const containers = linesOf(await run('docker', ['ps', '--all', ...filter], { env }));
   if (containers.length > 0) await run('docker', ['rm', '--force', '--volumes', ...containers], { env });

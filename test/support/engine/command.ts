@@ -1,17 +1,19 @@
 import { execFile } from 'node:child_process';
 
-/**
- * @typedef {object} CommandOptions
- * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {string} [cwd]
- * @property {string | Uint8Array} [input] for its standard input
- * @property {boolean} [showsStderr] also copies its standard error to that of this process
- * @property {number} [timeoutMs] the program is killed after this time, and counts as failed
- */
+export interface CommandOptions {
+  /** More variables */
+  env?: Readonly<Record<string, string>>;
+  cwd?: string;
+  /** For its standard input */
+  input?: string | Uint8Array;
+  /** Also copies its standard error to that of this process */
+  showsStderr?: boolean;
+  /** The program is killed after this time, and counts as failed */
+  timeoutMs?: number;
+}
 
 export class CommandFailed extends Error {
-  /** @param {string} line @param {number | null} code @param {string} stderr */
-  constructor(line, code, stderr) {
+  constructor(line: string, code: number | null, stderr: string) {
     super(
       `${line}: ${code === null ? 'could not run' : `exit code ${code}`}\n${stderr.trim().slice(-2_000)}`,
     );
@@ -24,12 +26,12 @@ export class CommandFailed extends Error {
 /**
  * Runs a program without a shell and returns its standard output. Rejects with its standard error if it
  * fails.
- * @param {string} program
- * @param {readonly string[]} args
- * @param {CommandOptions} [options]
- * @returns {Promise<string>}
  */
-export function run(program, args, { env = {}, cwd, input = '', timeoutMs, showsStderr = false } = {}) {
+export function run(
+  program: string,
+  args: readonly string[],
+  { env = {}, cwd, input = '', timeoutMs, showsStderr = false }: CommandOptions = {},
+): Promise<string> {
   const options = {
     cwd,
     env: { ...process.env, ...env },
@@ -50,11 +52,8 @@ export function run(program, args, { env = {}, cwd, input = '', timeoutMs, shows
   });
 }
 
-/**
- * Like `run`, but returns null if the program fails.
- * @param {string} program @param {readonly string[]} args @param {CommandOptions} [options]
- */
-export async function attempt(program, args, options) {
+/** Like `run`, but returns null if the program fails. */
+export async function attempt(program: string, args: readonly string[], options?: CommandOptions) {
   try {
     return await run(program, args, options);
   } catch (error) {
@@ -63,7 +62,7 @@ export async function attempt(program, args, options) {
   }
 }
 
-/** The lines that are not empty. @param {string} text */
-export function linesOf(text) {
+/** The lines that are not empty. */
+export function linesOf(text: string) {
   return text.split('\n').filter((line) => line.trim() !== '');
 }

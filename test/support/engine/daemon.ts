@@ -1,19 +1,23 @@
 /** Provides a Docker Engine: the one that is running, or a separate one for this run. */
+
+import type { ChildProcessByStdio } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 
-import { Leftovers } from '../harness/leftovers.mjs';
-import { waitFor } from '../harness/wait-for.mjs';
-import { attempt, CommandFailed, linesOf, run } from './command.mjs';
-import { EngineMissing } from './missing.mjs';
-import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from './system-packages.mjs';
+import { Leftovers } from '../harness/leftovers.ts';
+import { waitFor } from '../harness/wait-for.ts';
+import { attempt, CommandFailed, linesOf, run } from './command.ts';
+import { EngineMissing } from './missing.ts';
+import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from './system-packages.ts';
 
-/**
- * @typedef {object} Engine
- * @property {string} host for DOCKER_HOST
- * @property {() => Promise<void>} stop nothing for an engine that was there before
- */
+export interface Engine {
+  /** For DOCKER_HOST */
+  host: string;
+  /** Nothing for an engine that was there before */
+  stop: () => Promise<void>;
+}
 
 /** Separate from the directories of an installed Docker. */
 const RUN_DIR = '/run/quorate-docker';
@@ -30,9 +34,8 @@ const RESPONSE_TIMEOUT_MS = 20_000;
 /**
  * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws
  * `EngineMissing`.
- * @param {(line: string) => void} print @returns {Promise<Engine | null>}
  */
-export async function findEngine(print) {
+export async function findEngine(print: (line: string) => void): Promise<Engine | null> {
   const first = await askEngine();
   if ('host' in first) return first;
   if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
@@ -46,8 +49,7 @@ export async function findEngine(print) {
   return 'host' in second ? second : null;
 }
 
-/** @returns {Promise<Engine | { readonly advice: string }>} */
-async function askEngine() {
+async function askEngine(): Promise<Engine | { readonly advice: string }> {
   if (findProgram('docker') === null) {
     return {
       advice: 'Docker is not installed. Install and start it, and add this user to the group docker.',
@@ -67,12 +69,8 @@ async function askEngine() {
   }
 }
 
-/**
- * This run holds the lock, so a running daemon in our directory was left by a run that crashed.
- * @param {(line: string) =>
- * void} print
- */
-async function endLeftover(print) {
+/** This run holds the lock, so a running daemon in our directory was left by a run that crashed. */
+async function endLeftover(print: (line: string) => void) {
   const pid = daemonPid();
   if (pid === null) return;
   print(`ending the dockerd that a crashed run left (pid ${pid})`);
@@ -80,8 +78,7 @@ async function endLeftover(print) {
   await waitFor('the end of dockerd', () => (daemonPid() === null ? true : undefined));
 }
 
-/** @returns {number | null} */
-function daemonPid() {
+function daemonPid(): number | null {
   try {
     const pid = Number(readFileSync(PID_FILE, 'utf8'));
     return readFileSync(`/proc/${pid}/comm`, 'utf8').trim() === 'dockerd' ? pid : null;
@@ -90,8 +87,8 @@ function daemonPid() {
   }
 }
 
-/** Needs root and the lock. @param {(line: string) => void} print @returns {Promise<Engine>} */
-export async function startEngine(print) {
+/** Needs root and the lock. */
+export async function startEngine(print: (line: string) => void): Promise<Engine> {
   await endLeftover(print);
   mkdirSync(RUN_DIR, { recursive: true, mode: 0o700 });
   const leftovers = new Leftovers();
@@ -135,14 +132,9 @@ function daemonArgs() {
   return [...places, '--bridge', 'none', '--ip', '127.0.0.1', '--default-address-pool', pool];
 }
 
-/**
- * Rejects with dockerd's errors if it ends.
- * @param {import('node:child_process').ChildProcessByStdio<null, null,
- * import('node:stream').Readable>} child
- */
-function untilReady(child) {
-  /** @type {string[]} */
-  const lines = [];
+/** Rejects with dockerd's errors if it ends. */
+function untilReady(child: ChildProcessByStdio<null, null, Readable>) {
+  const lines: string[] = [];
   return new Promise((resolve, reject) => {
     child.once('error', (error) => reject(new EngineMissing(`dockerd does not start: ${error.message}`)));
     child.once('close', (code) =>

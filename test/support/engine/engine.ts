@@ -1,21 +1,21 @@
 /** Provides the Docker Engine, the image and the tools for tests in containers while a function runs. */
 
-import { removeLeftovers } from './cleanup.mjs';
-import { findEngine, startEngine } from './daemon.mjs';
-import { holdLock } from './lock.mjs';
-import { provideImage } from './node-image.mjs';
-import { FAULT_TOOLS, provide } from './system-packages.mjs';
+import { removeLeftovers } from './cleanup.ts';
+import { findEngine, startEngine } from './daemon.ts';
+import { holdLock } from './lock.ts';
+import { provideImage } from './node-image.ts';
+import { FAULT_TOOLS, provide } from './system-packages.ts';
 
-/** @typedef {Readonly<Record<string, string>>} Env */
+export type Env = Readonly<Record<string, string>>;
 
 /**
  * If an outer command has already provided an engine, this uses it and leaves the cleanup to that command.
- * @template T
- * @param {(env: Env) => Promise<T>} use with the variables that tell where the engine and the image are
- * @param {(line: string) => void} [print]
- * @returns {Promise<T>}
+ * @param use with the variables that tell where the engine and the image are
  */
-export async function withEngine(use, print = (line) => process.stdout.write(`engine: ${line}\n`)) {
+export async function withEngine<T>(
+  use: (env: Env) => Promise<T>,
+  print: (line: string) => void = (line) => process.stdout.write(`engine: ${line}\n`),
+): Promise<T> {
   if (process.env['QUORATE_TEST_IMAGE'] !== undefined) return await use({});
   // Before the lock, so that a user without an engine does not wait for another run.
   const running = await findEngine(print);
@@ -33,11 +33,7 @@ export async function withEngine(use, print = (line) => process.stdout.write(`en
   }
 }
 
-/**
- * @template T
- * @param {string} host @param {(env: Env) => Promise<T>} use @param {(line: string) => void} print
- */
-async function withImage(host, use, print) {
+async function withImage<T>(host: string, use: (env: Env) => Promise<T>, print: (line: string) => void) {
   const env = {
     DOCKER_HOST: host,
     // Ports are open on this machine. Otherwise testcontainers looks for the default bridge, which our engine

@@ -1,8 +1,9 @@
+import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 
-import { EngineMissing } from './missing.mjs';
+import { EngineMissing } from './missing.ts';
 
-/** Just below the ports of test clusters (test/support/harness/free-ports.mjs). */
+/** Just below the ports of test clusters (test/support/harness/free-ports.ts). */
 const PORT = 19_999;
 const HOST = '127.0.0.1';
 /** The holder sends this to a waiting run. It tells the holder from another program on the port. */
@@ -13,9 +14,9 @@ const GREETING_TIMEOUT_MS = 10_000;
 /**
  * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is
  * a listening port: every user can take it, and the system releases it when its holder ends.
- * @param {(line: string) => void} print @returns {Promise<() => void>} releases it
+ * @returns releases it
  */
-export async function holdLock(print) {
+export async function holdLock(print: (line: string) => void): Promise<() => void> {
   for (;;) {
     const release = await tryLock();
     if (release !== null) return release;
@@ -23,10 +24,9 @@ export async function holdLock(print) {
   }
 }
 
-/** @returns {Promise<(() => void) | null>} null if the port is taken */
-function tryLock() {
-  /** @type {import('node:net').Socket[]} */
-  const waiting = [];
+/** @returns null if the port is taken */
+function tryLock(): Promise<(() => void) | null> {
+  const waiting: Socket[] = [];
   const server = createServer((socket) => {
     waiting.push(socket);
     socket.on('error', () => {}).write(GREETING);
@@ -44,8 +44,7 @@ function tryLock() {
   });
 }
 
-/** @param {(line: string) => void} print @returns {Promise<void>} */
-function untilReleased(print) {
+function untilReleased(print: (line: string) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(PORT, HOST).setTimeout(GREETING_TIMEOUT_MS);
     const rejectAsLocked = () => {

@@ -3,8 +3,7 @@
  * to do.
  */
 export class EngineMissing extends Error {
-  /** @param {string} message */
-  constructor(message) {
+  constructor(message: string) {
     super(message);
     this.name = 'EngineMissing';
   }

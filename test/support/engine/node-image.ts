@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { ensureBaseImage, imageId } from './base-image.mjs';
-import { linesOf, run } from './command.mjs';
+import { ensureBaseImage, imageId } from './base-image.ts';
+import { linesOf, run } from './command.ts';
 
-/** @typedef {Readonly<Record<string, string>>} Env */
+export type Env = Readonly<Record<string, string>>;
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const REPOSITORY = 'localhost/quorate-test';
@@ -19,11 +19,8 @@ const NOT_LOADED = /\.(?:d\.ts|map)$/u;
 const HASH_CHARS = 16;
 const PROGRESS_INTERVAL_MS = 10_000;
 
-/**
- * @param {Env} env @param {(line: string) => void} print
- * @returns {Promise<string>} the name of the image
- */
-export async function provideImage(env, print) {
+/** @returns the name of the image */
+export async function provideImage(env: Env, print: (line: string) => void): Promise<string> {
   const base = await ensureBaseImage(env);
   const files = filesOfImage();
   const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
@@ -41,8 +38,7 @@ export function filesOfImage() {
   return ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
 }
 
-/** @param {string} name @param {string} base @param {readonly string[]} files @param {Env} env */
-async function build(name, base, files, env) {
+async function build(name: string, base: string, files: readonly string[], env: Env) {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
   try {
     const context = path.join(dir, 'context.tar');
@@ -57,12 +53,10 @@ async function build(name, base, files, env) {
 /**
  * The directories of the packages that `npm ci --omit=dev` would install. The lock file tells which are
  * needed.
- * @returns {readonly string[]}
  */
-function productionPackages() {
+function productionPackages(): readonly string[] {
   const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'));
-  /** @type {string[]} */
-  const found = [];
+  const found: string[] = [];
   for (const [dir, each] of Object.entries(lock.packages)) {
     if (dir === '' || each.dev === true || each.devOptional === true) continue;
     if (existsSync(path.join(ROOT, dir))) found.push(dir);
@@ -71,8 +65,7 @@ function productionPackages() {
   return found;
 }
 
-/** @param {string} baseId @param {readonly string[]} files */
-function digestOf(baseId, files) {
+function digestOf(baseId: string, files: readonly string[]) {
   const hash = createHash('sha256').update(baseId);
   for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(path.join(ROOT, file)));
   return hash.digest('hex').slice(0, HASH_CHARS);
@@ -80,9 +73,9 @@ function digestOf(baseId, files) {
 
 /**
  * Excludes packages in nested node_modules, which have their own entries in the lock file.
- * @param {string} dir @returns {readonly string[]} relative to the root, in order
+ * @returns relative to the root, in order
  */
-function filesIn(dir) {
+function filesIn(dir: string): readonly string[] {
   const top = path.join(ROOT, dir);
   return readdirSync(top, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !NOT_LOADED.test(entry.name))
@@ -92,8 +85,8 @@ function filesIn(dir) {
     .toSorted();
 }
 
-/** Removes images of earlier builds. Their layers were kept for the build of this one. @param {Env} env */
-async function removeOlder(env) {
+/** Removes images of earlier builds. Their layers were kept for the build of this one. */
+async function removeOlder(env: Env) {
   const names = linesOf(
     await run('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', REPOSITORY], { env }),
   );

@@ -1,5 +1,5 @@
-/** What engine.mjs provides to the tests that it runs. */
-export { LABEL } from './cleanup.mjs';
+/** What engine.ts provides to the tests that it runs. */
+export { LABEL } from './cleanup.ts';
 
 /** Returns the image that was built from cluster/Dockerfile. */
 export function nodeImage(): string {

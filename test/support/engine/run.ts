@@ -1,23 +1,23 @@
 /**
- * `node test/support/engine/run.mjs COMMAND ARG…` runs a command with an engine and a node's image, and exits
+ * `node test/support/engine/run.ts COMMAND ARG…` runs a command with an engine and a node's image, and exits
  * with its code. The image is made from `dist`, so this first builds if `dist` is missing or stale.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { withEngine } from './engine.mjs';
-import { EngineMissing } from './missing.mjs';
+import { withEngine } from './engine.ts';
+import { EngineMissing } from './missing.ts';
 
 const BIN = fileURLToPath(new URL('../../../node_modules/.bin', import.meta.url));
-const BUILD = fileURLToPath(new URL('../../../scripts/build/build.mjs', import.meta.url));
+const BUILD = fileURLToPath(new URL('../../../scripts/build/build.ts', import.meta.url));
 
 const [command, ...args] = process.argv.slice(2);
 process.exitCode = await main();
 
 async function main() {
   if (command === undefined) {
-    process.stderr.write('usage: node test/support/engine/run.mjs COMMAND ARG…\n');
+    process.stderr.write('usage: node test/support/engine/run.ts COMMAND ARG…\n');
     return 2;
   }
   const { status } = spawnSync(process.execPath, [BUILD], { stdio: 'inherit' });
@@ -31,8 +31,7 @@ async function main() {
   }
 }
 
-/** @param {string} program @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
-function execute(program, env) {
+function execute(program: string, env: Readonly<Record<string, string>>): Promise<number> {
   // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans
   // up.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});

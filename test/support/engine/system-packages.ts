@@ -3,43 +3,41 @@ import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 
-import { attempt, CommandFailed, linesOf, run } from './command.mjs';
+import { attempt, CommandFailed, linesOf, run } from './command.ts';
 
-/**
- * @typedef {object} Requirement
- * @property {string} program its name, or the absolute path of a file that shows that the packages are
- *   installed
- * @property {readonly string[]} packages
- * @property {boolean} [optional] only some faults need it
- */
+export interface Requirement {
+  /**
+   * Its name, or the absolute path of a file that shows that the packages are
+   * installed
+   */
+  program: string;
+  packages: readonly string[];
+  /** Only some faults need it */
+  optional?: boolean;
+}
 
-/** @type {Requirement} */
-export const COMPILER = { program: 'cc', packages: ['gcc', 'libc6-dev'], optional: true };
+export const COMPILER: Requirement = { program: 'cc', packages: ['gcc', 'libc6-dev'], optional: true };
 
-/** @type {readonly Requirement[]} */
-export const FAULT_TOOLS = [
+export const FAULT_TOOLS: readonly Requirement[] = [
   { program: 'nft', packages: ['nftables'] },
   { program: 'ss', packages: ['iproute2'] },
   { program: 'fallocate', packages: ['util-linux'] },
   COMPILER,
 ];
 
-/** @type {readonly Requirement[]} */
-export const DISK_TOOLS = [
+export const DISK_TOOLS: readonly Requirement[] = [
   { program: 'mkfs.xfs', packages: ['xfsprogs'] },
   { program: 'mkfs.ext4', packages: ['e2fsprogs'] },
 ];
 
-/** @type {readonly Requirement[]} */
-export const NAMESPACE_TOOLS = [
+export const NAMESPACE_TOOLS: readonly Requirement[] = [
   { program: 'ip', packages: ['iproute2'] },
   { program: 'arping', packages: ['iputils-arping'] },
   { program: 'unshare', packages: ['util-linux'] },
   { program: 'curl', packages: ['curl'] },
 ];
 
-/** @type {readonly Requirement[]} */
-export const NETWORK_TOOLS = [
+export const NETWORK_TOOLS: readonly Requirement[] = [
   { program: 'ip', packages: ['iproute2'] },
   { program: 'iptables', packages: ['iptables'] },
   { program: 'nsenter', packages: ['util-linux'] },
@@ -47,26 +45,22 @@ export const NETWORK_TOOLS = [
 
 export const CNI_PLUGINS = '/usr/lib/cni';
 
-/** @type {readonly Requirement[]} */
-export const CONTAINER_RUNTIME = [
+export const CONTAINER_RUNTIME: readonly Requirement[] = [
   { program: 'containerd', packages: ['containerd'] },
   { program: 'runc', packages: ['runc'] },
   { program: `${CNI_PLUGINS}/ptp`, packages: ['containernetworking-plugins'] },
   { program: 'openssl', packages: ['openssl'] },
 ];
 
-/** @type {Requirement} */
-export const HAPROXY = { program: 'haproxy', packages: ['haproxy'] };
+export const HAPROXY: Requirement = { program: 'haproxy', packages: ['haproxy'] };
 
-/** @type {readonly Requirement[]} */
-export const POSTGRES_TOOLS = [
+export const POSTGRES_TOOLS: readonly Requirement[] = [
   { program: 'postgres', packages: ['postgresql'] },
   { program: 'patroni', packages: ['patroni'] },
   HAPROXY,
 ];
 
-/** @type {readonly Requirement[]} */
-export const ENGINE_PROGRAMS = [
+export const ENGINE_PROGRAMS: readonly Requirement[] = [
   { program: 'docker', packages: ['docker.io'] },
   { program: 'dockerd', packages: ['docker.io'] },
   { program: 'iptables', packages: ['iptables'] },
@@ -80,10 +74,11 @@ function mayInstall() {
 /**
  * Installs missing programs and returns those that are still missing. If installing all packages together
  * fails, installs them one by one, so that one unavailable package does not prevent the others.
- * @param {readonly Requirement[]} requirements @param {(line: string) => void} print
- * @returns {Promise<readonly Requirement[]>}
  */
-export async function provide(requirements, print) {
+export async function provide(
+  requirements: readonly Requirement[],
+  print: (line: string) => void,
+): Promise<readonly Requirement[]> {
   const wanted = missingOf(requirements);
   if (wanted.length === 0 || !mayInstall()) return wanted;
   const packages = packagesOf(wanted);
@@ -95,16 +90,12 @@ export async function provide(requirements, print) {
   return missingOf(requirements);
 }
 
-/** @param {readonly Requirement[]} requirements */
-export function missingOf(requirements) {
+export function missingOf(requirements: readonly Requirement[]) {
   return requirements.filter(({ program }) => findProgram(program) === null);
 }
 
-/**
- * Returns a sentence that names the missing programs and says how to get them.
- * @param {readonly Requirement[]} missing
- */
-export function howToInstall(missing) {
+/** Returns a sentence that names the missing programs and says how to get them. */
+export function howToInstall(missing: readonly Requirement[]) {
   const programs = missing.map(({ program }) => program).join(', ');
   const command = `apt-get install ${packagesOf(missing).join(' ')}`;
   return mayInstall()
@@ -112,13 +103,12 @@ export function howToInstall(missing) {
     : `Not found: ${programs}. To install on Debian: \`sudo ${command}\`.`;
 }
 
-/** @param {readonly Requirement[]} requirements */
-function packagesOf(requirements) {
+function packagesOf(requirements: readonly Requirement[]) {
   return [...new Set(requirements.flatMap(({ packages }) => packages))];
 }
 
-/** @param {string} program @returns {string | null} its path */
-export function findProgram(program) {
+/** @returns its path */
+export function findProgram(program: string): string | null {
   const dirs = [
     ...(process.env['PATH'] ?? '').split(':'),
     '/usr/local/sbin',
@@ -139,8 +129,8 @@ function postgresDirectories() {
   return versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => path.join(root, version, 'bin'));
 }
 
-/** @param {readonly string[]} packages @returns {Promise<string | null>} what went wrong */
-async function install(packages) {
+/** @returns what went wrong */
+async function install(packages: readonly string[]): Promise<string | null> {
   try {
     await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], {
       env: { DEBIAN_FRONTEND: 'noninteractive' },

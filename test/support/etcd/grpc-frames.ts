@@ -17,8 +17,7 @@ const FRAME_HEADER_BYTES = 9;
 /** `:method: POST` and `:scheme: http` in the static table of HPACK (RFC 7541). */
 const POST = Buffer.of(0x83, 0x86);
 
-/** @param {number} type @param {number} flags @param {number} stream @param {Uint8Array} payload */
-export function frame(type, flags, stream, payload) {
+export function frame(type: number, flags: number, stream: number, payload: Uint8Array) {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUIntBE(payload.length, 0, 3);
   header.set([type, flags], 3);
@@ -26,13 +25,13 @@ export function frame(type, flags, stream, payload) {
   return Buffer.concat([header, payload]);
 }
 
-/** A header whose name has this index in the static table. @param {number} index @param {string} value */
-function literal(index, value) {
+/** A header whose name has this index in the static table. */
+function literal(index: number, value: string) {
   return Buffer.concat([Buffer.of(index, value.length), Buffer.from(value)]);
 }
 
-/** Returns the message behind the prefix of gRPC. @param {Uint8Array} message */
-export function withPrefix(message) {
+/** Returns the message behind the prefix of gRPC. */
+export function withPrefix(message: Uint8Array) {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(message.length, 1);
   return Buffer.concat([prefix, message]);
@@ -41,10 +40,22 @@ export function withPrefix(message) {
 /**
  * Sends `count` equal calls in one piece, and again whenever all of them are answered, until `isOver` returns
  * true or the node closes the connection.
- * @param {{ address: string, localAddress: string, path: string, message: Uint8Array, count: number, isOver:
- *   () => boolean }} calls
  */
-export async function repeatCalls({ address, localAddress, path, message, count, isOver }) {
+export async function repeatCalls({
+  address,
+  localAddress,
+  path,
+  message,
+  count,
+  isOver,
+}: {
+  address: string;
+  localAddress: string;
+  path: string;
+  message: Uint8Array;
+  count: number;
+  isOver: () => boolean;
+}) {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), localAddress });
   const headers = Buffer.concat([POST, literal(4, path), literal(1, address)]);
@@ -80,10 +91,22 @@ export async function repeatCalls({ address, localAddress, path, message, count,
 /**
  * Opens a connection with `count` calls that never end, and reads whatever the node sends. Each call sends
  * `body`, if given. Resolves when everything is sent or the node has closed the connection.
- * @param {{ address: string, localAddress: string, method: string, path: string, count: number, body?: Buffer
- *   }} calls
  */
-export async function beginCalls({ address, localAddress, method, path, count, body = Buffer.alloc(0) }) {
+export async function beginCalls({
+  address,
+  localAddress,
+  method,
+  path,
+  count,
+  body = Buffer.alloc(0),
+}: {
+  address: string;
+  localAddress: string;
+  method: string;
+  path: string;
+  count: number;
+  body?: Buffer;
+}) {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), localAddress }).on('error', () => {});
   const headers = Buffer.concat([
@@ -92,8 +115,7 @@ export async function beginCalls({ address, localAddress, method, path, count, b
     literal(4, path),
     literal(1, address),
   ]);
-  /** @param {Uint8Array} data */
-  const send = async (data) => await new Promise((resolve) => void socket.write(data, resolve));
+  const send = async (data: Uint8Array) => await new Promise((resolve) => void socket.write(data, resolve));
   socket.resume().write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
   socket.write(frame(SETTINGS, 0, 0, Buffer.alloc(0)));
   // Accept the node's settings unseen, and with them its large flow-control window.

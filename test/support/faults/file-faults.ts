@@ -5,8 +5,8 @@ import path from 'node:path';
 
 import { connect } from '../../../src/client/index.ts';
 import { startNode } from '../../../src/server/index.ts';
-import { LocalNode } from '../harness/local-node.mjs';
-import type { ProcessGroup } from '../harness/process-group.mjs';
+import { LocalNode } from '../harness/local-node.ts';
+import type { ProcessGroup } from '../harness/process-group.ts';
 
 export interface FileFault {
   /** A glob for lines of the trace (file-faults.c), such as `read:leveldb *.log`. */

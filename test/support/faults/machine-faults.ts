@@ -7,9 +7,8 @@ const SOURCE = fileURLToPath(new URL('machine-faults.c', import.meta.url));
 /**
  * Builds the library that simulates hardware and system faults for a process, in `dir`. Returns the reason if
  * that is impossible: no compiler, or no LD_PRELOAD.
- * @param {string} dir @returns {{ readonly library: string } | { readonly why: string }}
  */
-export function buildMachineFaults(dir) {
+export function buildMachineFaults(dir: string): { readonly library: string } | { readonly why: string } {
   if (process.platform !== 'linux') return { why: 'it needs LD_PRELOAD, which only Linux has' };
   const library = path.join(dir, 'machine-faults.so');
   const built = spawnSync('cc', ['-shared', '-fPIC', '-O1', '-o', library, SOURCE, '-ldl'], {

@@ -4,12 +4,12 @@
  */
 import path from 'node:path';
 
-import type { ProcessFaults, ProcessOptions, Wiring } from '../harness/processes.mjs';
+import type { ProcessFaults, ProcessOptions, Wiring } from '../harness/processes.ts';
 import { SmallDisk } from '../small-disk.ts';
 import { TestAuthority, writeKeys } from '../test-authority.ts';
 import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 import { Machine } from './machine.ts';
-import { buildMachineFaults } from './machine-faults.mjs';
+import { buildMachineFaults } from './machine-faults.ts';
 import type { NodeAddress } from './peer-network.ts';
 import { CLIENTS, PeerNetwork } from './peer-network.ts';
 import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';

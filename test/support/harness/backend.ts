@@ -9,8 +9,8 @@ import type {
   NodeProof,
 } from '../faults/faultable-cluster.ts';
 import type { Machine } from '../faults/machine.ts';
-import type { Reachability } from './shapes.mjs';
-import type { Status } from './status.mjs';
+import type { Reachability } from './shapes.ts';
+import type { Status } from './status.ts';
 
 export type { FaultNode, Link, Machine };
 

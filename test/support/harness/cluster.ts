@@ -1,45 +1,39 @@
 import { connect } from 'quorate-kv';
 
-import { Processes } from './processes.mjs';
-import { bridged, inChain, inRing, partitioned } from './shapes.mjs';
-import { tailOf } from './supervised-process.mjs';
-import { waitFor } from './wait-for.mjs';
+import type { FaultableCluster } from '../faults/faultable-cluster.ts';
+import type { Backend, FaultNode, Link } from './backend.ts';
+import type { ProcessOptions } from './processes.ts';
+import { Processes } from './processes.ts';
+import { bridged, inChain, inRing, partitioned } from './shapes.ts';
+import { tailOf } from './supervised-process.ts';
+import { waitFor } from './wait-for.ts';
 
-/**
- * @typedef {import('./backend.ts').Backend} Backend
- * @typedef {import('./backend.ts').FaultNode} FaultNode
- * @typedef {import('./backend.ts').Link} Link
- * @typedef {import('./processes.mjs').ProcessOptions} ProcessOptions
- * @typedef {import('../faults/faultable-cluster.ts').FaultableCluster} FaultableCluster
- * @typedef {NonNullable<Parameters<typeof connect>[1]> & { readonly only?: readonly FaultNode[] }}
- *   ConnectOptions
- */
+export type ConnectOptions = NonNullable<Parameters<typeof connect>[1]> & {
+  readonly only?: readonly FaultNode[];
+};
 
 const DEFAULT_FLAP_TIMES = { downMs: 1_000, upMs: 1_000 };
 
 /**
  * A cluster of real nodes. Its back end runs them as processes or as containers. `FaultableCluster` describes
  * the faults.
- * @template {Backend} [B=Processes]
- * @implements {FaultableCluster}
  */
-export class Cluster {
-  /** For what only one back end can do. @readonly */ backend;
-  /** @type {Awaited<ReturnType<typeof connect>>[]} */
-  #clients = [];
+export class Cluster<B extends Backend = Processes> implements FaultableCluster {
+  /** For what only one back end can do. */ readonly backend;
+  #clients: Awaited<ReturnType<typeof connect>>[] = [];
 
-  /** Does not start the nodes. @param {B} backend */
-  constructor(backend) {
+  /** Does not start the nodes. */
+  constructor(backend: B) {
     this.backend = backend;
   }
 
-  /** Creates a cluster of processes without starting them. @param {ProcessOptions} [options] */
-  static async plan(options) {
+  /** Creates a cluster of processes without starting them. */
+  static async plan(options?: ProcessOptions) {
     return new Cluster(await Processes.plan(options));
   }
 
-  /** Starts a cluster of processes, and resolves when all are ready. @param {ProcessOptions} [options] */
-  static async start(options) {
+  /** Starts a cluster of processes, and resolves when all are ready. */
+  static async start(options?: ProcessOptions) {
     return await (await Cluster.plan(options)).startOrDispose();
   }
 
@@ -61,8 +55,7 @@ export class Cluster {
     }
   }
 
-  /** @returns {readonly B['nodes'][number][]} */
-  get nodes() {
+  get nodes(): readonly B['nodes'][number][] {
     return this.backend.nodes;
   }
 
@@ -76,15 +69,14 @@ export class Cluster {
     return endpointsOf(this.nodes);
   }
 
-  /** @param {string | null} id */
-  node(id) {
+  node(id: string | null) {
     const found = this.nodes.find((node) => node.id === id);
     if (found === undefined) throw new Error(`no node ${id}`);
     return found;
   }
 
-  /** Rejects at once if the node is paused. @param {FaultNode} node */
-  async status(node) {
+  /** Rejects at once if the node is paused. */
+  async status(node: FaultNode) {
     if (this.#runner(node).proof.state === 'paused') throw new Error(`${node.id} is paused`);
     return await this.backend.status(node);
   }
@@ -117,9 +109,9 @@ export class Cluster {
 
   /**
    * Returns an SDK client that is closed with the cluster. `only` limits the initial endpoints; by default
-   * they are all nodes. @param {ConnectOptions} [options]
+   * they are all nodes.
    */
-  async connect({ only = this.nodes, ...options } = {}) {
+  async connect({ only = this.nodes, ...options }: ConnectOptions = {}) {
     const tls = only[0]?.tls;
     const db = await connect(endpointsOf(only), tls === undefined ? options : { tls, ...options });
     this.#clients.push(db);
@@ -145,23 +137,19 @@ export class Cluster {
     return this.#faults.capabilities;
   }
 
-  /** @param {FaultNode} node */
-  async isolate(node) {
+  async isolate(node: FaultNode) {
     await this.#network.isolate(node);
   }
 
-  /** @param {readonly (readonly FaultNode[])[]} groups */
-  async partition(...groups) {
+  async partition(...groups: readonly (readonly FaultNode[])[]) {
     await this.#network.shape(partitioned(groups.map(idsOf)));
   }
 
-  /** @param {FaultNode} from @param {FaultNode} to */
-  async oneWay(from, to) {
+  async oneWay(from: FaultNode, to: FaultNode) {
     await this.#network.deafen(from, to);
   }
 
-  /** @param {FaultNode} node */
-  async bridge(node) {
+  async bridge(node: FaultNode) {
     await this.#network.shape(bridged(idsOf(this.nodes), node.id));
   }
 
@@ -169,122 +157,99 @@ export class Cluster {
     await this.#network.shape(inRing(idsOf(this.nodes)));
   }
 
-  /** @param {readonly FaultNode[]} order */
-  async chain(...order) {
+  async chain(...order: readonly FaultNode[]) {
     await this.#network.shape(inChain(idsOf(order)));
   }
 
-  /** @param {Link} link */
-  async flap(link, times = DEFAULT_FLAP_TIMES) {
+  async flap(link: Link, times = DEFAULT_FLAP_TIMES) {
     await this.#network.flap(link, times);
   }
 
-  /** @param {Link} link @param {number} percent */
-  async lose(link, percent) {
+  async lose(link: Link, percent: number) {
     await this.#network.set(link, { kind: 'lose', percent });
   }
 
-  /** @param {Link} link @param {number} bytesPerSecond */
-  async throttle(link, bytesPerSecond) {
+  async throttle(link: Link, bytesPerSecond: number) {
     await this.#network.set(link, { kind: 'throttle', bytesPerSecond });
   }
 
-  /** @param {Link} link @param {number} ms */
-  async delay(link, ms, jitterMs = 0) {
+  async delay(link: Link, ms: number, jitterMs = 0) {
     const network = this.#network;
     if (network.delay === undefined) throw new Error('packets cannot be delayed here: capabilities says why');
     await network.delay(link, ms, jitterMs);
   }
 
-  /** @param {Link} link */
-  async halfOpen(link) {
+  async halfOpen(link: Link) {
     await this.#network.halfOpen(link);
   }
 
-  /** @param {Link} link */
-  async cut(link) {
+  async cut(link: Link) {
     await this.#network.cut(link);
   }
 
-  /** @param {FaultNode} node */
-  async loseResponses(node) {
+  async loseResponses(node: FaultNode) {
     await this.#network.loseResponses(node);
   }
 
-  /** @param {FaultNode} node */
-  async pause(node) {
+  async pause(node: FaultNode) {
     await this.#runner(node).pause();
   }
 
-  /** @param {FaultNode} node */
-  async resume(node) {
+  async resume(node: FaultNode) {
     await this.#runner(node).resume();
   }
 
-  /** @param {FaultNode} node */
-  async kill9(node) {
+  async kill9(node: FaultNode) {
     await this.#runner(node).kill9();
   }
 
-  /** @param {FaultNode} node */
-  async stop(node) {
+  async stop(node: FaultNode) {
     await this.#runner(node).stop();
   }
 
-  /** @param {FaultNode} node @param {{ readonly ready?: boolean }} [options] */
-  async restart(node, { ready = true } = {}) {
+  async restart(node: FaultNode, { ready = true }: { readonly ready?: boolean } = {}) {
     const runner = this.#runner(node);
     if (runner.alive) await runner.kill9();
     await (ready ? runner.start() : runner.launch());
   }
 
-  /** @param {FaultNode} node @param {number} ms */
-  async busyLoop(node, ms) {
+  async busyLoop(node: FaultNode, ms: number) {
     await this.backend.host(node).busyLoop(ms);
   }
 
-  /** @param {FaultNode} node */
-  async wipe(node) {
+  async wipe(node: FaultNode) {
     await this.backend.host(node).wipe();
   }
 
-  /** @param {FaultNode} node */
-  async fillDisk(node, leavingBytes = 0) {
+  async fillDisk(node: FaultNode, leavingBytes = 0) {
     await this.backend.host(node).fillDisk(leavingBytes);
   }
 
-  /** @param {FaultNode} node */
-  async powerCut(node) {
+  async powerCut(node: FaultNode) {
     await this.backend.host(node).powerCut();
   }
 
-  /** @param {FaultNode} node @param {number} ms */
-  async clockJump(node, ms) {
+  async clockJump(node: FaultNode, ms: number) {
     this.#faultsOf(node).jumpClock(ms);
   }
 
-  /** @param {FaultNode} node @param {number} percent */
-  async clockDrift(node, percent) {
+  async clockDrift(node: FaultNode, percent: number) {
     this.#faultsOf(node).setClockFaster(percent);
   }
 
-  /** @param {FaultNode} node @param {number} nth @param {'before' | 'after'} when */
-  async crashAtSync(node, nth, when) {
+  async crashAtSync(node: FaultNode, nth: number, when: 'before' | 'after') {
     this.#faultsOf(node).setCrash(nth, when);
   }
 
-  /** @param {FaultNode} node */
-  async failSync(node) {
+  async failSync(node: FaultNode) {
     this.#faultsOf(node).setSync('fails');
   }
 
-  /** @param {FaultNode} node */
-  async lieAboutSync(node) {
+  async lieAboutSync(node: FaultNode) {
     this.#faultsOf(node).setSync('lies');
   }
 
-  /** @param {FaultNode} node @param {number} ms */
-  async stallSync(node, ms) {
+  async stallSync(node: FaultNode, ms: number) {
     this.#faultsOf(node).setStall(ms);
   }
 
@@ -297,13 +262,11 @@ export class Cluster {
     return { links: await this.#network.proof(), nodes: this.nodes.map((node) => this.#runner(node).proof) };
   }
 
-  /** @param {FaultNode} node */
-  async dataDirectory(node) {
+  async dataDirectory(node: FaultNode) {
     return await this.backend.host(node).dataDirectory();
   }
 
-  /** @param {FaultNode} node */
-  async logLines(node) {
+  async logLines(node: FaultNode) {
     return this.#runner(node).log;
   }
 
@@ -319,16 +282,12 @@ export class Cluster {
     return this.#faults.network;
   }
 
-  /** @param {FaultNode} node */
-  #runner(node) {
+  #runner(node: FaultNode) {
     return this.backend.host(node).node;
   }
 
-  /**
-   * Returns the node's simulated machine, and counts the fault that the caller is about to inject.
-   * @param {FaultNode} node
-   */
-  #faultsOf(node) {
+  /** Returns the node's simulated machine, and counts the fault that the caller is about to inject. */
+  #faultsOf(node: FaultNode) {
     const { machine } = this.backend.host(node);
     if (machine === null) throw new Error(`the machine of ${node.id} cannot be made to fail here`);
     this.#runner(node).wasFaulted();
@@ -336,12 +295,10 @@ export class Cluster {
   }
 }
 
-/** @param {readonly { client: string }[]} nodes */
-export function endpointsOf(nodes) {
+export function endpointsOf(nodes: readonly { client: string }[]) {
   return `quorate://${nodes.map((node) => node.client).join(',')}`;
 }
 
-/** @param {readonly FaultNode[]} nodes */
-function idsOf(nodes) {
+function idsOf(nodes: readonly FaultNode[]) {
   return nodes.map(({ id }) => id);
 }

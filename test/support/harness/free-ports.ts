@@ -14,13 +14,9 @@ const MIN_LANE = MIN_PORT + LANE_PORTS * (Number(process.env['VITEST_POOL_ID'] ?
 /** Headroom at the end of each range, because a demo also uses ports above its first one, in steps of ten. */
 const ROW_PORTS = 100;
 
-/**
- * Returns `count` ports of 127.0.0.1 on which no process listens now.
- * @param {number} count @returns {Promise<number[]>}
- */
-export async function freePorts(count) {
-  /** @type {Set<number>} */
-  const ports = new Set();
+/** Returns `count` ports of 127.0.0.1 on which no process listens now. */
+export async function freePorts(count: number): Promise<number[]> {
+  const ports: Set<number> = new Set();
   while (ports.size < count) {
     const port = MIN_LANE + Math.floor(Math.random() * (LANE_PORTS - ROW_PORTS));
     if (!ports.has(port) && (await isFree(port))) ports.add(port);
@@ -31,9 +27,8 @@ export async function freePorts(count) {
 /**
  * Returns `count` addresses (`host:port`) for nodes that restart. On Linux each call gets its own loopback
  * address, so that no other process takes a port before the node starts or while it is down.
- * @param {number} count @returns {Promise<string[]>}
  */
-export async function freeAddresses(count) {
+export async function freeAddresses(count: number): Promise<string[]> {
   const host = process.platform === 'linux' ? ownLoopback() : '127.0.0.1';
   return (await freePorts(count)).map((port) => `${host}:${port}`);
 }
@@ -46,8 +41,8 @@ function ownLoopback() {
   return `127.${randomInt(1, 255)}.${randomInt(0, 256)}.${randomInt(1, 255)}`;
 }
 
-/** Returns true if no process listens on the port now. @param {number} port @returns {Promise<boolean>} */
-export function isFree(port) {
+/** Returns true if no process listens on the port now. */
+export function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));

@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const REAPER = fileURLToPath(new URL('reaper.mjs', import.meta.url));
+const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
 
 /**
  * Cleans up processes and directories when `close` is called, and also when this process ends in any way. A
- * separate process does the work (reaper.mjs).
+ * separate process does the work (reaper.ts).
  */
 export class Leftovers {
   #reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'ignore', 'inherit'] });
@@ -15,23 +15,23 @@ export class Leftovers {
     this.#reaper.stdin.on('error', () => {});
   }
 
-  /** @param {number | undefined} pid undefined: a process that could not be started */
-  addProcess(pid) {
+  /** @param pid undefined: a process that could not be started */
+  addProcess(pid: number | undefined) {
     if (pid !== undefined) this.#reaper.stdin.write(`started ${pid}\n`);
   }
 
-  /** Must be called before the system can reuse the process id. @param {number | undefined} pid */
-  removeProcess(pid) {
+  /** Must be called before the system can reuse the process id. */
+  removeProcess(pid: number | undefined) {
     if (pid !== undefined) this.#reaper.stdin.write(`exited ${pid}\n`);
   }
 
-  /** Also unmounts all disks in the directory. @param {string} path */
-  addDirectory(path) {
+  /** Also unmounts all disks in the directory. */
+  addDirectory(path: string) {
     this.#reaper.stdin.write(`directory ${path}\n`);
   }
 
-  /** @returns {Promise<void>} once everything is gone */
-  close() {
+  /** @returns once everything is gone */
+  close(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#reaper.exitCode !== null) return resolve();
       this.#reaper.once('exit', () => resolve());

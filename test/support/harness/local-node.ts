@@ -1,27 +1,42 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { initWhile, readStatus } from './status.mjs';
-import { SupervisedProcess } from './supervised-process.mjs';
+import type { Machine } from './backend.ts';
+import type { ProcessGroup } from './process-group.ts';
+import { initWhile, readStatus } from './status.ts';
+import { SupervisedProcess } from './supervised-process.ts';
 
-/**
- * @typedef {object} NodePlan
- * @property {string} id
- * @property {string} client HOST:PORT on which the process listens for clients
- * @property {string} peer
- * @property {string} dataDir
- * @property {readonly string[]} args
- * @property {{ isNew: boolean }} [bootstrapping] shared by the nodes of a cluster; `isNew` until one of them
- *   has been ready
- * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
- * @property {string | undefined} [main] another program than the `quorate` of this tree
- * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {string | undefined} [cgroup] the directory of the control group that it runs in; that of this
- *   process unless given
- * @property {string | undefined} [tls] it speaks TLS, and this directory has a client's certificates
- * @property {import('./backend.ts').Machine | null | undefined} [machine] simulates faults of its clock and
- *   disk
- */
+export interface NodePlan {
+  id: string;
+  /** HOST:PORT on which the process listens for clients */
+  client: string;
+  peer: string;
+  dataDir: string;
+  args: readonly string[];
+  /**
+   * Shared by the nodes of a cluster; `isNew` until one of them
+   * has been ready
+   */
+  bootstrapping?: { isNew: boolean };
+  /** HOST:PORT at which clients reach the node, if that is not `client` */
+  proxy?: string | undefined;
+  /** Another program than the `quorate` of this tree */
+  main?: string | undefined;
+  /** More variables */
+  env?: Readonly<Record<string, string>>;
+  /**
+   * The directory of the control group that it runs in; that of this
+   * process unless given
+   */
+  cgroup?: string | undefined;
+  /** It speaks TLS, and this directory has a client's certificates */
+  tls?: string | undefined;
+  /**
+   * Simulates faults of its clock and
+   * disk
+   */
+  machine?: Machine | null | undefined;
+}
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 /**
@@ -35,24 +50,20 @@ const STATUS_TIMEOUT_MS = 10_000;
 
 /** One real `quorate start` process with its arguments, so that it can be restarted. */
 export class LocalNode extends SupervisedProcess {
-  /** HOST:PORT at which clients reach the node. @readonly */ client;
-  /** @readonly */ peer;
-  /** The addresses on which the process itself listens, without any proxy. @readonly */ addresses;
-  /** @readonly */ dataDir;
-  /** The directory with a client's certificates, if the node uses TLS. @readonly */ tls;
-  /** The default arguments. @readonly */ args;
+  /** HOST:PORT at which clients reach the node. */ readonly client;
+  readonly peer;
+  /** The addresses on which the process itself listens, without any proxy. */ readonly addresses;
+  readonly dataDir;
+  /** The directory with a client's certificates, if the node uses TLS. */ readonly tls;
+  /** The default arguments. */ readonly args;
   #plan;
   #main;
   #nodejs = process.execPath;
   #isReady = false;
-  /**
-   * With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it.
-   * @type {string | undefined}
-   */
-  #clientKeys;
+  /** With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it. */
+  #clientKeys: string | undefined;
 
-  /** @param {NodePlan} plan @param {import('./process-group.mjs').ProcessGroup} group */
-  constructor(plan, group) {
+  constructor(plan: NodePlan, group: ProcessGroup) {
     super(plan.id, group);
     this.client = plan.proxy ?? plan.client;
     this.peer = plan.peer;
@@ -66,19 +77,19 @@ export class LocalNode extends SupervisedProcess {
 
   /**
    * Runs another program from the next start on, such as another version.
-   * @param {string} [main] that of this tree by default
-   * @param {string} [nodejs] the Node.js executable; that of this process by default
+   * @param main that of this tree by default
+   * @param nodejs the Node.js executable; that of this process by default
    */
-  use(main = MAIN, nodejs = process.execPath) {
+  use(main: string = MAIN, nodejs: string = process.execPath) {
     this.#nodejs = nodejs;
     this.#main = main;
   }
 
   /**
    * Starts the process without waiting for it.
-   * @param {readonly string[]} [args] instead of those it was made with
+   * @param args instead of those it was made with
    */
-  launch(args = this.args) {
+  launch(args: readonly string[] = this.args) {
     const { cgroup, env, machine, bootstrapping } = this.#plan;
     const command = [this.#nodejs, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
@@ -105,36 +116,33 @@ export class LocalNode extends SupervisedProcess {
       : ready);
   }
 
-  /** @param {readonly string[]} [args] */
-  async start(args) {
+  async start(args?: readonly string[]) {
     this.launch(args);
     await this.ready();
   }
 
-  /** Starts the process with additional arguments, only this time. @param {readonly string[]} args */
-  async startWith(args) {
+  /** Starts the process with additional arguments, only this time. */
+  async startWith(args: readonly string[]) {
     await this.start([...this.args, ...args]);
   }
 
-  /** @param {number} [timeoutMs] less where others wait for the response of a node that may hang */
-  async status(timeoutMs = STATUS_TIMEOUT_MS) {
+  /** @param timeoutMs less where others wait for the response of a node that may hang */
+  async status(timeoutMs: number = STATUS_TIMEOUT_MS) {
     return await readStatus({ client: this.addresses.client, tls: this.tls }, timeoutMs);
   }
 }
 
-/**
- * @param {{ id: string, client: string, peer: string, dataDir: string }} plan
- * @param {string} name
- * @param {string} peers
- */
-export function startArgs(plan, name, peers) {
+export function startArgs(
+  plan: { id: string; client: string; peer: string; dataDir: string },
+  name: string,
+  peers: string,
+) {
   const { id, dataDir, client, peer } = plan;
   const flags = { id, data: dataDir, cluster: name, peers, client, peer };
   return Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
 }
 
-/** @param {string} line @returns {string | null} */
-function eventOf(line) {
+function eventOf(line: string): string | null {
   try {
     const value = JSON.parse(line);
     return typeof value.event === 'string' ? value.event : null;

@@ -13,13 +13,11 @@ const PLACES = [
 export class MemoryLimit {
   #dir;
 
-  /** @param {string} dir */
-  constructor(dir) {
+  constructor(dir: string) {
     this.#dir = dir;
   }
 
-  /** @param {number} mib */
-  static async of(mib) {
+  static async of(mib: number) {
     const place = PLACES.find(({ root }) => existsSync(path.join(root, 'cgroup.procs')));
     if (place === undefined) throw new Error('there are no cgroups here');
     const dir = path.join(place.root, `quorate-bench-${process.pid}`);
@@ -39,11 +37,8 @@ export class MemoryLimit {
     return this.#dir;
   }
 
-  /**
-   * Moves the process into the group. Memory that it already has does not count.
-   * @param {number} pid
-   */
-  async addProcess(pid) {
+  /** Moves the process into the group. Memory that it already has does not count. */
+  async addProcess(pid: number) {
     await writeFile(path.join(this.#dir, 'cgroup.procs'), String(pid));
   }
 

@@ -1,24 +1,21 @@
+import type { ChildProcess } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { Leftovers } from './leftovers.mjs';
+import { Leftovers } from './leftovers.ts';
 
 /**
  * A temporary directory and the processes that use it. Both are removed by `close`, and also if the owner
  * crashes.
  */
 export class ProcessGroup {
-  /** @readonly */ dir;
+  readonly dir;
   #leftovers = new Leftovers();
-  /**
-   * The promise of each running process's end.
-   * @type {Map<import('node:child_process').ChildProcess, Promise<void>>}
-   */
-  #running = new Map();
+  /** The promise of each running process's end. */
+  #running: Map<ChildProcess, Promise<void>> = new Map();
 
-  /** @param {string} dir */
-  constructor(dir) {
+  constructor(dir: string) {
     this.dir = dir;
     this.#leftovers.addDirectory(dir);
   }
@@ -27,11 +24,10 @@ export class ProcessGroup {
     return new ProcessGroup(await mkdtemp(path.join(tmpdir(), 'quorate-')));
   }
 
-  /** @param {import('node:child_process').ChildProcess} child a process that was just spawned */
-  add(child) {
+  /** @param child a process that was just spawned */
+  add(child: ChildProcess) {
     this.#leftovers.addProcess(child.pid);
-    /** @type {Promise<void>} */
-    const ended = new Promise((resolve) => {
+    const ended: Promise<void> = new Promise((resolve) => {
       child.once('close', () => {
         this.#leftovers.removeProcess(child.pid);
         this.#running.delete(child);

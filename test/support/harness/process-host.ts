@@ -1,21 +1,24 @@
 import { rm, writeFile } from 'node:fs/promises';
 
-/**
- * @typedef {object} HostParts
- * @property {import('./backend.ts').Machine | null} [machine]
- * @property {import('../small-disk.ts').SmallDisk | null} [disk]
- * @property {string} [busyFile] tells busy-loop.mjs how long to keep the event loop busy
- */
+import type { SmallDisk } from '../small-disk.ts';
+import type { Machine } from './backend.ts';
+import type { LocalNode } from './local-node.ts';
+
+export interface HostParts {
+  machine?: Machine | null;
+  disk?: SmallDisk | null;
+  /** Tells busy-loop.mjs how long to keep the event loop busy */
+  busyFile?: string;
+}
 
 /** The simulated machine below one process. Without parts, only `wipe` is possible. */
 export class ProcessHost {
-  /** @readonly */ node;
-  /** @readonly */ machine;
+  readonly node;
+  readonly machine;
   #disk;
   #busyFile;
 
-  /** @param {import('./local-node.mjs').LocalNode} node @param {HostParts} [parts] */
-  constructor(node, { machine = null, disk = null, busyFile } = {}) {
+  constructor(node: LocalNode, { machine = null, disk = null, busyFile }: HostParts = {}) {
     this.node = node;
     this.machine = machine;
     this.#disk = disk;
@@ -26,16 +29,14 @@ export class ProcessHost {
     return this.node.dataDir;
   }
 
-  /** @param {number} ms */
-  async busyLoop(ms) {
+  async busyLoop(ms: number) {
     if (this.#busyFile === undefined) throw new Error(`${this.node.id} has not loaded busy-loop.mjs`);
     await writeFile(this.#busyFile, String(ms));
     this.node.signal('SIGUSR2');
     this.node.wasFaulted();
   }
 
-  /** @param {number} leavingBytes */
-  async fillDisk(leavingBytes) {
+  async fillDisk(leavingBytes: number) {
     if (this.#disk === null) throw new Error(`${this.node.id} has no disk of its own`);
     await this.#disk.leaveFree(leavingBytes);
     this.node.wasFaulted();

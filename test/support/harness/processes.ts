@@ -2,66 +2,80 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-import { freeAddresses } from './free-ports.mjs';
-import { LocalNode, MAIN, startArgs } from './local-node.mjs';
-import { ProcessGroup } from './process-group.mjs';
-import { ProcessHost } from './process-host.mjs';
-import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
+import type { Faults } from './backend.ts';
+import { freeAddresses } from './free-ports.ts';
+import { LocalNode, MAIN, startArgs } from './local-node.ts';
+import { ProcessGroup } from './process-group.ts';
+import type { HostParts } from './process-host.ts';
+import { ProcessHost } from './process-host.ts';
+import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.ts';
 
-/**
- * @typedef {object} ProcessOptions
- * @property {number} [nodes] three unless said otherwise
- * @property {string} [name] the cluster's name
- * @property {readonly string[]} [args] more arguments for every `quorate start`
- * @property {readonly string[]} [zones] one for each node, from n1 on
- * @property {readonly string[]} [dataDirs] one for each node; in the cluster's directory unless given
- * @property {Readonly<Record<string, string>>} [env] more variables for every node
- * @property {string | undefined} [main] another program than the `quorate` of this tree
- * @property {string | undefined} [cgroup] the directory of the control group that all nodes run in
- * @property {boolean} [tls] with certificates for every node, and for a client in `clientKeys`
- * @property {(dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>} [faults] see `withFaults` in
- *   test/support/faults
- *
- * @typedef {{ id: string, client: string, peer: string }} Address HOST:PORT on which a process listens
- * @typedef {{ id: string }} Named
- */
+export interface ProcessOptions {
+  /** Three unless said otherwise */
+  nodes?: number;
+  /** The cluster's name */
+  name?: string;
+  /** More arguments for every `quorate start` */
+  args?: readonly string[];
+  /** One for each node, from n1 on */
+  zones?: readonly string[];
+  /** One for each node; in the cluster's directory unless given */
+  dataDirs?: readonly string[];
+  /** More variables for every node */
+  env?: Readonly<Record<string, string>>;
+  /** Another program than the `quorate` of this tree */
+  main?: string | undefined;
+  /** The directory of the control group that all nodes run in */
+  cgroup?: string | undefined;
+  /** With certificates for every node, and for a client in `clientKeys` */
+  tls?: boolean;
+  /**
+   * See `withFaults` in
+   * test/support/faults
+   */
+  faults?: (dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>;
+}
 
-/**
- * @typedef {import('./backend.ts').Faults & {
- *   certify: (dir: string) => Promise<void>,
- *   wiringOf: (id: string) => Wiring,
- * }} ProcessFaults
- *
- * @typedef {import('./process-host.mjs').HostParts & {
- *   proxy: string,
- *   peers: string,
- *   env: Readonly<Record<string, string>>,
- * }} Wiring how one node is connected to its proxies and to its simulated machine
- */
+/** HOST:PORT on which a process listens */
+export type Address = { id: string; client: string; peer: string };
 
-/**
- * @typedef {object} BesideOptions
- * @property {string} [data] a fresh directory by default
- * @property {string} [cluster] this cluster's name by default
- * @property {boolean} [inPlace] uses the ports of the node itself, which must be down
- */
+export type Named = { id: string };
+
+export type ProcessFaults = Faults & {
+  certify: (dir: string) => Promise<void>;
+  wiringOf: (id: string) => Wiring;
+};
+
+/** How one node is connected to its proxies and to its simulated machine */
+export type Wiring = HostParts & {
+  proxy: string;
+  peers: string;
+  env: Readonly<Record<string, string>>;
+};
+
+export interface BesideOptions {
+  /** A fresh directory by default */
+  data?: string;
+  /** This cluster's name by default */
+  cluster?: string;
+  /** Uses the ports of the node itself, which must be down */
+  inPlace?: boolean;
+}
 
 /** The back end of a `Cluster` whose nodes are processes on this machine, in a directory of their own. */
 export class Processes {
-  /** @readonly */ name;
-  /** @readonly */ dir;
-  /** The directory with a client's certificates, or null without TLS. @readonly @type {string | null} */
-  clientKeys;
-  /** @readonly */ faults;
+  readonly name;
+  readonly dir;
+  /** The directory with a client's certificates, or null without TLS. */
+  readonly clientKeys: string | null;
+  readonly faults;
   #group;
   #options;
-  /** @type {Map<string, ProcessHost>} */
-  #hosts = new Map();
+  #hosts: Map<string, ProcessHost> = new Map();
   #extraNodes = 0;
   #bootstrapping = { isNew: true };
 
-  /** @param {ProcessGroup} group @param {ProcessFaults | null} faults @param {ProcessOptions} options */
-  constructor(group, faults, options) {
+  constructor(group: ProcessGroup, faults: ProcessFaults | null, options: ProcessOptions) {
     this.name = options.name ?? 'test';
     this.dir = group.dir;
     this.faults = faults;
@@ -70,11 +84,8 @@ export class Processes {
     this.clientKeys = options.tls === true ? path.join(this.#certs, 'client') : null;
   }
 
-  /**
-   * Chooses ports and directories and creates the nodes, without starting them.
-   * @param {ProcessOptions} [options]
-   */
-  static async plan(options = {}) {
+  /** Chooses ports and directories and creates the nodes, without starting them. */
+  static async plan(options: ProcessOptions = {}) {
     const { nodes = 3, dataDirs = [], tls = false } = options;
     const group = await ProcessGroup.create();
     const free = await freeAddresses(nodes * 2);
@@ -92,8 +103,7 @@ export class Processes {
     return processes;
   }
 
-  /** @returns {readonly LocalNode[]} */
-  get nodes() {
+  get nodes(): readonly LocalNode[] {
     return [...this.#hosts.values()].map(({ node }) => node);
   }
 
@@ -102,22 +112,20 @@ export class Processes {
     return peersOf(this.nodes);
   }
 
-  /** @param {Named} node */
-  host({ id }) {
+  host({ id }: Named) {
     const found = this.#hosts.get(id);
     if (found === undefined) throw new Error(`no node ${id}`);
     return found;
   }
 
-  /** @param {Named} node */
-  async status(node) {
+  async status(node: Named) {
     return await this.host(node).node.status(
       this.faults === null ? undefined : STATUS_UNDER_FAULTS_TIMEOUT_MS,
     );
   }
 
-  /** Creates one more node that will request to join. It is not started yet. @param {string} id */
-  async addNode(id) {
+  /** Creates one more node that will request to join. It is not started yet. */
+  async addNode(id: string) {
     const address = await freshAddress(id);
     if (this.clientKeys !== null) await makeKeys(this.#certs, [address]);
     return this.#add(address, peersOf([...this.nodes, address]));
@@ -126,19 +134,14 @@ export class Processes {
   /**
    * Gives a stopped node other addresses. It keeps its data, and only its own `--peers` contains the new
    * addresses.
-   * @param {string} id
    */
-  async move(id) {
+  async move(id: string) {
     const address = await freshAddress(id);
     return this.#add(address, this.#peersWith(address), this.host(address).node.dataDir);
   }
 
-  /**
-   * Starts an unwanted second process of a node, which is not one of `nodes`.
-   * @param {Named} node
-   * @param {BesideOptions} [options]
-   */
-  async launchBeside({ id }, { data, cluster = this.name, inPlace = false } = {}) {
+  /** Starts an unwanted second process of a node, which is not one of `nodes`. */
+  async launchBeside({ id }: Named, { data, cluster = this.name, inPlace = false }: BesideOptions = {}) {
     const address = inPlace ? { id, ...this.host({ id }).node.addresses } : await freshAddress(id);
     this.#extraNodes += 1;
     const plan = { ...address, dataDir: data ?? path.join(this.dir, `extra-${this.#extraNodes}`) };
@@ -155,13 +158,8 @@ export class Processes {
     await this.faults?.network.close();
   }
 
-  /**
-   * Creates a node, in place of the one with the same id.
-   * @param {Address} address
-   * @param {string} peers
-   * @param {string} [dataDir]
-   */
-  #add(address, peers, dataDir) {
+  /** Creates a node, in place of the one with the same id. */
+  #add(address: Address, peers: string, dataDir?: string) {
     const { id } = address;
     const { env, main, cgroup } = this.#options;
     const wiring = this.faults?.wiringOf(id);
@@ -187,15 +185,13 @@ export class Processes {
     return node;
   }
 
-  /** @param {string} id */
-  #moreArgs(id) {
+  #moreArgs(id: string) {
     const tls = this.clientKeys === null ? [] : ['--tls', path.join(this.#certs, id)];
     const zone = this.#options.zones?.find((_, index) => id === `n${index + 1}`);
     return [...(this.#options.args ?? []), ...tls, ...(zone === undefined ? [] : ['--zone', zone])];
   }
 
-  /** @param {Address} changed */
-  #peersWith(changed) {
+  #peersWith(changed: Address) {
     return peersOf(this.nodes.map((node) => (node.id === changed.id ? changed : node)));
   }
 
@@ -205,22 +201,16 @@ export class Processes {
   }
 }
 
-/** @param {string} id @returns {Promise<Address>} */
-async function freshAddress(id) {
+async function freshAddress(id: string): Promise<Address> {
   const [client = '', peer = ''] = await freeAddresses(2);
   return { id, client, peer };
 }
 
-/** @param {readonly Address[]} nodes */
-function peersOf(nodes) {
+function peersOf(nodes: readonly Address[]) {
   return nodes.map(({ id, peer }) => `${id}=${peer}`).join(',');
 }
 
-/**
- * Creates the certificates of these nodes and of a client.
- * @param {string} dir
- * @param {readonly Address[]} nodes
- */
-async function makeKeys(dir, nodes) {
+/** Creates the certificates of these nodes and of a client. */
+async function makeKeys(dir: string, nodes: readonly Address[]) {
   await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', dir, '--peers', peersOf(nodes)]);
 }

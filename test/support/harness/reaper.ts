@@ -12,10 +12,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const LAST_WORK_MS = 10_000;
 
-/** @type {Set<number>} */
-const alive = new Set();
-/** @type {Set<string>} */
-const dirs = new Set();
+const alive: Set<number> = new Set();
+const dirs: Set<string> = new Set();
 
 // Ctrl-C reaches the whole process group, but this process must first wait for the end of its input.
 process.on('SIGINT', () => {});
@@ -46,8 +44,7 @@ for (const dir of dirs) {
   rmSync(dir, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
 }
 
-/** @param {number} pid */
-function kill(pid) {
+function kill(pid: number) {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
@@ -55,16 +52,16 @@ function kill(pid) {
   }
 }
 
-/** Processes whose command line contains the directory. @param {string} dir */
-function atWorkIn(dir) {
+/** Processes whose command line contains the directory. */
+function atWorkIn(dir: string) {
   if (!existsSync('/proc/mounts')) return [];
   return readdirSync('/proc')
     .map(Number)
     .filter((pid) => pid > 0 && commandOf(pid).includes(dir));
 }
 
-/** @param {number} pid @returns {string} empty when it has ended */
-function commandOf(pid) {
+/** @returns empty when it has ended */
+function commandOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
   } catch {
@@ -72,8 +69,8 @@ function commandOf(pid) {
   }
 }
 
-/** The newest mount is first, because mounts can be nested. @param {string} dir */
-function mountedIn(dir) {
+/** The newest mount is first, because mounts can be nested. */
+function mountedIn(dir: string) {
   if (!existsSync('/proc/mounts')) return [];
   const places = readFileSync('/proc/mounts', 'utf8')
     .split('\n')

@@ -3,26 +3,17 @@
  * functions for both back ends.
  */
 
-/**
- * @typedef {(to: string, from: string) => boolean} Reachability
- * @typedef {readonly string[]} Ids
- */
+export type Reachability = (to: string, from: string) => boolean;
 
-/**
- * Groups may overlap. Nodes that share a group are connected.
- * @param {readonly Ids[]} groups
- * @returns {Reachability}
- */
-export function partitioned(groups) {
+export type Ids = readonly string[];
+
+/** Groups may overlap. Nodes that share a group are connected. */
+export function partitioned(groups: readonly Ids[]): Reachability {
   return (to, from) => groups.some((group) => group.includes(to) && group.includes(from));
 }
 
-/**
- * Two halves of the other nodes, and one node that is connected with all of them.
- * @param {Ids} ids
- * @param {string} bridge
- */
-export function bridged(ids, bridge) {
+/** Two halves of the other nodes, and one node that is connected with all of them. */
+export function bridged(ids: Ids, bridge: string) {
   const others = ids.filter((id) => id !== bridge);
   const half = Math.floor(others.length / 2);
   return partitioned([
@@ -31,8 +22,7 @@ export function bridged(ids, bridge) {
   ]);
 }
 
-/** @param {Ids} ids @returns {Reachability} */
-export function inRing(ids) {
+export function inRing(ids: Ids): Reachability {
   if (ids.length < 4) throw new Error(`a ring of ${ids.length} is no fault: everybody hears everybody`);
   return (to, from) => {
     const apart = Math.abs(ids.indexOf(to) - ids.indexOf(from));
@@ -40,7 +30,6 @@ export function inRing(ids) {
   };
 }
 
-/** @param {Ids} order */
-export function inChain(order) {
+export function inChain(order: Ids) {
   return partitioned(order.slice(1).map((id, place) => [order[place] ?? id, id]));
 }

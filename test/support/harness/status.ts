@@ -2,11 +2,13 @@ import { Agent } from 'node:http';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import type { NodeStatus as Status } from '../../../src/admin/status.ts';
+
 /**
- * @typedef {import('../../../src/admin/status.ts').NodeStatus} Status
- * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the directory with a client's
- *   certificates
+ * HOST:PORT, and the directory with a client's
+ *  certificates
  */
+export type Target = { client: string; tls?: string | undefined };
 
 /** Short, so that a node that a fault has blocked does not hold up a poll of all nodes. */
 export const STATUS_UNDER_FAULTS_TIMEOUT_MS = 1_000;
@@ -15,17 +17,15 @@ const INIT_AGAIN_MS = 25;
 /** Has the settings of the global agent, but never uses a proxy. */
 const DIRECT_AGENT = new Agent({ keepAlive: true, timeout: 5_000 });
 
-/** @param {Target} node @param {number} timeoutMs @returns {Promise<Status>} */
-export async function readStatus(node, timeoutMs) {
+export async function readStatus(node: Target, timeoutMs: number): Promise<Status> {
   return await clientOf(node).call('status', {}, { node: node.client, timeoutMs });
 }
 
 /**
  * Sends `init` to a node that is starting, and repeats it until it succeeds or `started` settles. Returns
  * `started`. The nodes are known to be new, so they need not wait for the greeting of an older cluster.
- * @template T @param {Target} node @param {Promise<T>} started
  */
-export async function initWhile(node, started) {
+export async function initWhile<T>(node: Target, started: Promise<T>) {
   const failed = new AbortController();
   const options = { node: node.client, signal: failed.signal, timeoutMs: INIT_TIMEOUT_MS };
   const state = { isSettled: false };
@@ -51,9 +51,10 @@ export async function initWhile(node, started) {
   }
 }
 
-/** Uses the built client, because scripts run this file without a compiler. @param {Target} node */
-function clientOf({ client: endpoints, tls }) {
-  /** @type {typeof import('../../../src/cli/cluster/node-client.ts')} */
-  const { nodeClient } = createRequire(import.meta.url)('../../../dist/cli/cluster/node-client.js');
+/** Uses the built client, because scripts run this file without a compiler. */
+function clientOf({ client: endpoints, tls }: Target) {
+  const { nodeClient }: typeof import('../../../src/cli/cluster/node-client.ts') = createRequire(
+    import.meta.url,
+  )('../../../dist/cli/cluster/node-client.js');
   return nodeClient(tls === undefined ? { endpoints, agent: DIRECT_AGENT } : { endpoints, tls });
 }

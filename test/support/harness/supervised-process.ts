@@ -1,16 +1,20 @@
+import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-import { waitFor } from './wait-for.mjs';
+import type { NodeProof } from '../faults/faultable-cluster.ts';
+import type { ProcessGroup } from './process-group.ts';
+import { waitFor } from './wait-for.ts';
 
-/**
- * @typedef {{ code: number | null, signal: NodeJS.Signals | null }} Exit
- * @typedef {object} Command
- * @property {string} program
- * @property {readonly string[]} args
- * @property {Readonly<Record<string, string>> | undefined} [env] more variables
- * @property {string} [cwd]
- */
+export type Exit = { code: number | null; signal: NodeJS.Signals | null };
+
+export interface Command {
+  program: string;
+  args: readonly string[];
+  /** More variables */
+  env?: Readonly<Record<string, string>> | undefined;
+  cwd?: string;
+}
 
 const MAX_LOG_LINES = 4_000;
 /** Generous, because a start can be slow on a busy machine. */
@@ -19,21 +23,17 @@ const STOP_TIMEOUT_MS = 15_000;
 
 /** One server process of any program, with its output. It can be started again after it has ended. */
 export class SupervisedProcess {
-  /** @readonly */ id;
-  /** Standard output and standard error of all starts. The newest line is last. @type {string[]} */
-  log = [];
+  readonly id;
+  /** Standard output and standard error of all starts. The newest line is last. */
+  log: string[] = [];
   #group;
-  /** @type {import('node:child_process').ChildProcess | null} */
-  #child = null;
-  /** @type {Promise<Exit>} */
-  #exit = Promise.resolve({ code: null, signal: null });
-  /** @type {number | null} */
-  #exitCode = null;
+  #child: ChildProcess | null = null;
+  #exit: Promise<Exit> = Promise.resolve({ code: null, signal: null });
+  #exitCode: number | null = null;
   #paused = false;
   #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
 
-  /** @param {string} id @param {import('./process-group.mjs').ProcessGroup} group */
-  constructor(id, group) {
+  constructor(id: string, group: ProcessGroup) {
     this.id = id;
     this.#group = group;
   }
@@ -56,18 +56,16 @@ export class SupervisedProcess {
     return this.#exit;
   }
 
-  /** @returns {import('../faults/faultable-cluster.ts').NodeProof} */
-  get proof() {
+  get proof(): NodeProof {
     const running = this.#paused ? 'paused' : 'running';
     return { id: this.id, state: this.alive ? running : 'down', ...this.#count, exitCode: this.#exitCode };
   }
 
   /**
    * Starts the process without waiting for it.
-   * @param {Command} command
-   * @param {(line: string) => void} [printed] is called with each line of standard output
+   * @param printed is called with each line of standard output
    */
-  spawn({ program, args, env, cwd }, printed) {
+  spawn({ program, args, env, cwd }: Command, printed?: (line: string) => void) {
     if (this.#child !== null) throw new Error(`${this.id} is already running`);
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -99,14 +97,13 @@ export class SupervisedProcess {
   /**
    * Resolves when `isReady` returns true. Rejects with the log after a timeout, and at once if the process
    * ends.
-   * @param {() => boolean | Promise<boolean>} isReady
    */
-  async untilReady(isReady) {
+  async untilReady(isReady: () => boolean | Promise<boolean>) {
     await waitFor(
       `${this.id} ready`,
       async () => (this.#child === null || (await isReady()) ? true : undefined),
       START_TIMEOUT_MS,
-    ).catch((/** @type {Error} */ error) => {
+    ).catch((error: Error) => {
       throw new Error(`${error.message}:\n${this.tail()}`, { cause: error });
     });
     if (this.#child === null) throw new Error(`${this.id} ended before it was ready:\n${this.tail()}`);
@@ -150,8 +147,7 @@ export class SupervisedProcess {
     return await this.#exit;
   }
 
-  /** @param {NodeJS.Signals} signal */
-  signal(signal) {
+  signal(signal: NodeJS.Signals) {
     if (this.#child === null) throw new Error(`${this.id} is not running`);
     this.#note(`-- ${signal}`);
     this.#child.kill(signal);
@@ -162,20 +158,19 @@ export class SupervisedProcess {
     this.#count.faulted += 1;
   }
 
-  /** The newest lines of the log. @param {number} [lines] */
-  tail(lines) {
+  /** The newest lines of the log. */
+  tail(lines?: number) {
     return tailOf(this, lines);
   }
 
-  /** @param {string} line */
-  #note(line) {
+  #note(line: string) {
     this.log.push(line);
     if (this.log.length > MAX_LOG_LINES) this.log.splice(0, MAX_LOG_LINES / 2);
   }
 }
 
-/** The newest lines of a log, each with the id. @param {{ id: string, log: readonly string[] }} source */
-export function tailOf({ id, log }, lines = 60) {
+/** The newest lines of a log, each with the id. */
+export function tailOf({ id, log }: { id: string; log: readonly string[] }, lines = 60) {
   return log
     .slice(-lines)
     .map((line) => `  ${id} │ ${line}`)

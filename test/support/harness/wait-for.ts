@@ -14,17 +14,15 @@ const WAIT_TIMEOUT_MS = 30_000;
  * Polls until `probe` returns a value other than undefined. Errors of the probe are ignored until the
  * timeout. Then rejects with the description and the last error. The probe is called once more after the
  * timeout, in case this process was delayed.
- * @template T
- * @param {string} what
- * @param {() => T | undefined | Promise<T | undefined>} probe
- * @param {number} [timeoutMs]
- * @returns {Promise<T>}
  */
-export async function waitFor(what, probe, timeoutMs = WAIT_TIMEOUT_MS) {
+export async function waitFor<T>(
+  what: string,
+  probe: () => T | undefined | Promise<T | undefined>,
+  timeoutMs: number = WAIT_TIMEOUT_MS,
+): Promise<T> {
   const startedAt = performance.now();
   const deadline = startedAt + timeoutMs;
-  /** @type {unknown} */
-  let lastError = null;
+  let lastError: unknown = null;
   for (;;) {
     const isLast = performance.now() >= deadline;
     try {

@@ -1,18 +1,23 @@
 /**
  * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache directory, and
  * nothing is installed on the machine. Delete that directory to look for newer versions.
- * @typedef {object} CondaPrograms
- * @property {string} name of the cache directory
- * @property {readonly string[]} packages as conda names them, such as `vault` or `kubernetes-server>=1.34`
- * @property {readonly string[]} programs the files that the packages put into `bin`
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../engine/command.mjs';
-import { findProgram } from '../engine/system-packages.mjs';
-import { CACHE } from './cache-directory.mjs';
+import { run } from '../engine/command.ts';
+import { findProgram } from '../engine/system-packages.ts';
+import { CACHE } from './cache-directory.ts';
+
+export interface CondaPrograms {
+  /** Of the cache directory */
+  name: string;
+  /** As conda names them, such as `vault` or `kubernetes-server>=1.34` */
+  packages: readonly string[];
+  /** The files that the packages put into `bin` */
+  programs: readonly string[];
+}
 
 const INSTALLERS = ['micromamba', 'mamba', 'conda'];
 const INSTALL_TIMEOUT_MS = 600_000;
@@ -21,9 +26,8 @@ const INSTALL_TIMEOUT_MS = 600_000;
  * Returns the directory that contains the programs, and downloads them first if one is missing. Rejects with
  * the reason if that is impossible. Two processes must not download the same set at once, so the test command
  * does it before the tests.
- * @param {CondaPrograms} wanted
  */
-export async function provideFromConda({ name, packages, programs }) {
+export async function provideFromConda({ name, packages, programs }: CondaPrograms) {
   const dir = path.join(CACHE, name);
   const bin = path.join(dir, 'bin');
   const missing = () => programs.filter((program) => !existsSync(path.join(bin, program))).join(', ');
@@ -47,25 +51,25 @@ export async function provideFromConda({ name, packages, programs }) {
   return bin;
 }
 
-/** The programs of `test/etcd/programs`. @type {CondaPrograms} */
-export const CLIENTS_OF_ETCD = {
+/** The programs of `test/etcd/programs`. */
+export const CLIENTS_OF_ETCD: CondaPrograms = {
   name: 'clients-of-etcd',
   packages: ['vault', 'coredns', 'traefik'],
   programs: ['vault', 'coredns', 'traefik'],
 };
 
-/** An S3-compatible server, its admin client, and the newest rclone. @type {CondaPrograms} */
-export const OBJECT_STORAGE = {
+/** An S3-compatible server, its admin client, and the newest rclone. */
+export const OBJECT_STORAGE: CondaPrograms = {
   name: 'object-storage',
   packages: ['minio-server', 'minio-client', 'rclone'],
   programs: ['minio', 'mc', 'rclone'],
 };
 
-/** Installs `cluster/helm`. @type {CondaPrograms} */
-export const HELM = { name: 'helm', packages: ['kubernetes-helm=4'], programs: ['helm'] };
+/** Installs `cluster/helm`. */
+export const HELM: CondaPrograms = { name: 'helm', packages: ['kubernetes-helm=4'], programs: ['helm'] };
 
-/** The programs of `test/etcd/kubernetes`. @type {CondaPrograms} */
-export const KUBERNETES = {
+/** The programs of `test/etcd/kubernetes`. */
+export const KUBERNETES: CondaPrograms = {
   name: 'kubernetes',
   packages: ['kubernetes-server=1.34', 'kubernetes-node=1.34', 'kubernetes-client=1.34', 'coredns'],
   programs: [
@@ -80,8 +84,8 @@ export const KUBERNETES = {
   ],
 };
 
-/** Returns the directory with `node` and `npm` of a major version. @param {string} version */
-export async function provideNode(version) {
+/** Returns the directory with `node` and `npm` of a major version. */
+export async function provideNode(version: string) {
   return await provideFromConda({
     name: `nodejs-${version}`,
     packages: [`nodejs=${version}`],

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { attempt, linesOf, run } from '../engine/command.mjs';
-import { CACHE } from './cache-directory.mjs';
+import { attempt, linesOf, run } from '../engine/command.ts';
+import { CACHE } from './cache-directory.ts';
 
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const APT_TIMEOUT_MS = 120_000;
@@ -12,10 +12,9 @@ const APT_TIMEOUT_MS = 120_000;
 /**
  * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so the machine
  * never learns of the unstable release.
- * @param {string} debianPackage @param {string} target
- * @param {string} [architecture] a foreign architecture, for which the dependencies are unpacked too
+ * @param architecture a foreign architecture, for which the dependencies are unpacked too
  */
-export async function unpackFromSid(debianPackage, target, architecture) {
+export async function unpackFromSid(debianPackage: string, target: string, architecture?: string) {
   await mkdir(CACHE, { recursive: true });
   const dir = await mkdtemp(path.join(CACHE, 'download-'));
   try {
@@ -39,7 +38,7 @@ export async function unpackFromSid(debianPackage, target, architecture) {
     await run('apt-get', [...download, `${debianPackage}/sid`, '-qq', ...settings], options);
     const archives = (await readdir(dir)).filter((name) => name.endsWith('.deb'));
     for (const archive of archives) await run('dpkg-deb', ['-x', archive, 'unpacked'], options);
-    await rename(path.join(dir, 'unpacked'), target).catch((/** @type {unknown} */ error) => {
+    await rename(path.join(dir, 'unpacked'), target).catch((error: unknown) => {
       // Another process may have downloaded it meanwhile.
       if (!existsSync(target)) throw error;
     });
@@ -48,8 +47,8 @@ export async function unpackFromSid(debianPackage, target, architecture) {
   }
 }
 
-/** Describes an empty system of that architecture to apt. @param {string} architecture @param {string} dir */
-function foreignSettings(architecture, dir) {
+/** Describes an empty system of that architecture to apt. */
+function foreignSettings(architecture: string, dir: string) {
   return [
     `APT::Architecture=${architecture}`,
     `APT::Architectures=${architecture}`,

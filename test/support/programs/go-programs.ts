@@ -17,9 +17,8 @@ export const GO = [
 /**
  * Returns the path of the compiled program, which is deleted when this process ends. The first build on a
  * machine takes minutes; Go caches the result.
- * @param {string} source
  */
-export async function buildGoProgram(source) {
+export async function buildGoProgram(source: string) {
   const dir = mkdtempSync(path.join(tmpdir(), 'quorate-go-'));
   process.once('exit', () => rmSync(dir, { recursive: true, force: true }));
   const binary = path.join(dir, path.basename(source, '.go'));

@@ -6,8 +6,8 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../engine/command.mjs';
-import { CACHE } from './cache-directory.mjs';
+import { run } from '../engine/command.ts';
+import { CACHE } from './cache-directory.ts';
 
 /** docs/guide/runtimes.md names these versions. */
 export const VERSIONS = {

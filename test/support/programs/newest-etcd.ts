@@ -5,23 +5,25 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-import { linesOf, run } from '../engine/command.mjs';
-import { findProgram } from '../engine/system-packages.mjs';
-import { CACHE } from './cache-directory.mjs';
-import { unpackFromSid } from './debian-sid.mjs';
+import { linesOf, run } from '../engine/command.ts';
+import { findProgram } from '../engine/system-packages.ts';
+import { CACHE } from './cache-directory.ts';
+import { unpackFromSid } from './debian-sid.ts';
 
-/**
- * @typedef {object} Etcd
- * @property {string} program its path
- * @property {string} version such as `3.5.30`
- * @property {string} [whyNotNewest] set if only the installed etcd could be had
- */
+export interface Etcd {
+  /** Its path */
+  program: string;
+  /** Such as `3.5.30` */
+  version: string;
+  /** Set if only the installed etcd could be had */
+  whyNotNewest?: string;
+}
 
 const UNPACKED = path.join(CACHE, 'etcd');
 const UNPACKED_CLIENT = path.join(CACHE, 'etcd-client');
 
-/** Falls back to the installed etcd, and rejects if there is none. @returns {Promise<Etcd>} */
-export async function newestEtcd() {
+/** Falls back to the installed etcd, and rejects if there is none. */
+export async function newestEtcd(): Promise<Etcd> {
   try {
     if (!existsSync(UNPACKED)) await unpackFromSid('etcd-server', UNPACKED);
     return await describeEtcd(path.join(UNPACKED, 'usr/bin/etcd'));
@@ -52,8 +54,7 @@ export async function etcdToCompareAccess() {
   return program;
 }
 
-/** @param {string} program @returns {Promise<Etcd>} */
-export async function describeEtcd(program) {
+export async function describeEtcd(program: string): Promise<Etcd> {
   const [, version] = /^etcd Version: (\S+)/u.exec(await run(program, ['--version'])) ?? [];
   if (version === undefined) throw new Error(`${program} --version does not print a version of etcd`);
   return { program, version };

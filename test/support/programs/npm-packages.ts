@@ -1,8 +1,8 @@
 /** Installs packages of npm outside of the project. */
-import { run } from '../engine/command.mjs';
+import { run } from '../engine/command.ts';
 
-/** @param {readonly string[]} packages each as NAME@VERSION @param {string} dir */
-export async function installPackages(packages, dir) {
+/** @param packages each as NAME@VERSION */
+export async function installPackages(packages: readonly string[], dir: string) {
   const options = ['--prefix', dir, '--no-save', '--ignore-scripts', '--no-audit', '--no-fund'];
   await run('npm', ['install', ...options, ...packages]);
 }

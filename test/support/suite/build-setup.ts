@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { TestProject } from 'vitest/node';
 
 function build(): void {
-  execFileSync(process.execPath, [path.join(import.meta.dirname, '../../../scripts/build/build.mjs')], {
+  execFileSync(process.execPath, [path.join(import.meta.dirname, '../../../scripts/build/build.ts')], {
     stdio: 'inherit',
   });
 }

@@ -1,26 +1,14 @@
 /**
  * What tests can need from the machine. A test names a capability as a tag, and is skipped if the machine
  * lacks it.
- * @typedef {import('../engine/system-packages.mjs').Requirement} Requirement
- * @typedef {object} Capability
- * @property {string} offers
- * @property {'linux' | 'root'} [requires] `root` means root on Linux
- * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
- * @property {() => Promise<unknown>} [download] fills a cache directory, and rejects with the reason if that
- *   fails
- * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that
- *   fails
- * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
- * @typedef {keyof typeof TABLE} CapabilityName
- * @typedef {Readonly<Partial<Record<CapabilityName, string>>>} Lacks for each missing capability, the reason
- *   and how to get it
  */
 import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { MachineRoom } from '../../faults/powercuts/disks.mjs';
-import { run } from '../engine/command.mjs';
+import { MachineRoom } from '../../faults/powercuts/disks.ts';
+import { run } from '../engine/command.ts';
+import type { Requirement } from '../engine/system-packages.ts';
 import {
   COMPILER,
   CONTAINER_RUNTIME,
@@ -31,8 +19,8 @@ import {
   NAMESPACE_TOOLS,
   NETWORK_TOOLS,
   POSTGRES_TOOLS,
-} from '../engine/system-packages.mjs';
-import { MemoryLimit } from '../harness/memory-limit.mjs';
+} from '../engine/system-packages.ts';
+import { MemoryLimit } from '../harness/memory-limit.ts';
 import {
   CLIENTS_OF_ETCD,
   HELM,
@@ -40,13 +28,40 @@ import {
   OBJECT_STORAGE,
   provideFromConda,
   provideNode,
-} from '../programs/conda-programs.mjs';
-import { GO } from '../programs/go-programs.mjs';
-import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.mjs';
-import { earlierVersions, provideEarlierBuild } from '../versions/earlier-builds.mjs';
+} from '../programs/conda-programs.ts';
+import { GO } from '../programs/go-programs.ts';
+import { provideRuntimes } from '../programs/javascript-runtimes.ts';
+import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.ts';
+import { earlierVersions, provideEarlierBuild } from '../versions/earlier-builds.ts';
 
-/** @satisfies {Record<string, Capability>} */
+export interface Capability {
+  offers: string;
+  /** `root` means root on Linux */
+  requires?: 'linux' | 'root';
+  /** They must be present, and root on Debian installs them */
+  programs?: readonly Requirement[];
+  /**
+   * Fills a cache directory, and rejects with the reason if that
+   * fails
+   */
+  download?: () => Promise<unknown>;
+  /**
+   * Uses the capability once, and rejects with the reason if that
+   * fails
+   */
+  probe?: () => Promise<unknown>;
+  /** Only long tests need it, so `npm test` neither installs nor checks it */
+  onlyFull?: true;
+}
+
+export type CapabilityName = keyof typeof TABLE;
+
+/**
+ * For each missing capability, the reason
+ * and how to get it
+ */
+export type Lacks = Readonly<Partial<Record<CapabilityName, string>>>;
+
 const TABLE = {
   linux: {
     offers: '/proc, the address 127.0.0.2, script and pkill',
@@ -205,16 +220,19 @@ const TABLE = {
     onlyFull: true,
   },
   postgres: { offers: 'PostgreSQL that fails over with Patroni', programs: POSTGRES_TOOLS, onlyFull: true },
-};
+} satisfies Record<string, Capability>;
 
-/** @type {Readonly<Record<CapabilityName, Capability>>} */
-export const CAPABILITIES = TABLE;
+export const CAPABILITIES: Readonly<Record<CapabilityName, Capability>> = TABLE;
 
 /**
  * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs no package.
- * @param {Capability} capability @returns {Promise<string | null>}
  */
-export async function missingReason({ requires, programs = [], download, probe }) {
+export async function missingReason({
+  requires,
+  programs = [],
+  download,
+  probe,
+}: Capability): Promise<string | null> {
   if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
   if (requires === 'root' && process.getuid?.() !== 0) return 'Run the tests as root.';
   const missing = missingOf(programs);
@@ -227,11 +245,8 @@ export async function missingReason({ requires, programs = [], download, probe }
     : `This machine rejects it (${rejection}). In a container, add --privileged.`;
 }
 
-/**
- * Returns the error of the action on one line, or null.
- * @param {(() => Promise<unknown>) | undefined} action
- */
-async function failureOf(action) {
+/** Returns the error of the action on one line, or null. */
+async function failureOf(action: (() => Promise<unknown>) | undefined) {
   try {
     await action?.();
     return null;

@@ -1,10 +1,12 @@
 /**
  * Vitest's reporter for the test commands. Vitest counts a test that is not selected as skipped; this
  * reporter leaves such tests out, and writes the outcomes of the others to a file.
- * @typedef {import('./summary.mjs').Outcome} Outcome
  */
 import { writeFileSync } from 'node:fs';
+import type { TestModule } from 'vitest/node';
 import { DefaultReporter } from 'vitest/node';
+
+import type { Outcome } from './summary.ts';
 
 const SLOW_MS = 2_000;
 const PROGRESS_INTERVAL_MS = 10_000;
@@ -13,26 +15,24 @@ const ERROR_CHARACTERS = 1_000;
 export class Reporter extends DefaultReporter {
   #outcomesFile;
   #short;
-  /** @type {Map<import('vitest/node').TestModule, number>} the start time of each running file */
-  #running = new Map();
+  /** the start time of each running file */
+  #running: Map<TestModule, number> = new Map();
   /** Fires only while no file finishes. */
   #progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
 
-  /** @param {{ outcomesFile: string, short: boolean }} options `short` if the long tests are not selected */
-  constructor({ outcomesFile, short }) {
+  /** @param options `short` if the long tests are not selected */
+  constructor({ outcomesFile, short }: { outcomesFile: string; short: boolean }) {
     super({ summary: false });
     this.#outcomesFile = outcomesFile;
     this.#short = short;
   }
 
-  /** @override @param {import('vitest/node').TestModule} file */
-  onTestModuleCollected(file) {
+  override onTestModuleCollected(file: TestModule) {
     super.onTestModuleCollected(file);
     this.#running.set(file, performance.now());
   }
 
-  /** @override @param {import('vitest/node').TestModule} file */
-  onTestModuleEnd(file) {
+  override onTestModuleEnd(file: TestModule) {
     super.onTestModuleEnd(file);
     this.#running.delete(file);
     this.#progressTimer.refresh();
@@ -47,8 +47,7 @@ export class Reporter extends DefaultReporter {
     }
   }
 
-  /** @override @param {import('vitest/node').TestModule} file */
-  printTestModule(file) {
+  override printTestModule(file: TestModule) {
     const outcomes = outcomesOf(file, this.#short);
     if (outcomes.length === 0 && file.state() !== 'failed') return;
     const counts = ['passed', 'failed', 'skipped'].flatMap((state) => {
@@ -70,15 +69,14 @@ export class Reporter extends DefaultReporter {
     }
   }
 
-  /** Vitest calls this after it has printed the errors. The test command prints the summary. @override */
-  reportTestSummary() {
+  /** Vitest calls this after it has printed the errors. The test command prints the summary. */
+  override reportTestSummary() {
     const outcomes = this.ctx.state.getTestModules().flatMap((file) => outcomesOf(file, this.#short));
     writeFileSync(this.#outcomesFile, JSON.stringify(outcomes));
   }
 }
 
-/** @param {import('vitest/node').TestModule} file @param {boolean} short @returns {Outcome[]} */
-function outcomesOf(file, short) {
+function outcomesOf(file: TestModule, short: boolean): Outcome[] {
   return [...file.children.allTests()]
     .filter(({ tags }) => !(short && tags.includes('long')))
     .map((test) => {
@@ -95,7 +93,6 @@ function outcomesOf(file, short) {
     });
 }
 
-/** @param {number} ms */
-function seconds(ms) {
+function seconds(ms: number) {
   return `${(ms / 1_000).toFixed(1)} s`;
 }

@@ -1,29 +1,37 @@
-/**
- * The last lines of a test command, and its verdict.
- * @typedef {object} Outcome of one test, or of one step such as the build
- * @property {string} file
- * @property {string} title
- * @property {'passed' | 'failed' | 'skipped'} state
- * @property {readonly string[]} tags
- * @property {string | null} note the reason that a test gave when it skipped itself
- * @property {number} durationMs
- * @typedef {object} Run
- * @property {readonly Outcome[]} outcomes
- * @property {Readonly<Record<string, string | undefined>>} lacks the reason for each capability that is
- *   missing
- * @property {boolean} strict a skip counts as a failure
- */
+/** The last lines of a test command, and its verdict. */
+
+/** Of one test, or of one step such as the build */
+export interface Outcome {
+  file: string;
+  title: string;
+  state: 'passed' | 'failed' | 'skipped';
+  tags: readonly string[];
+  /** The reason that a test gave when it skipped itself */
+  note: string | null;
+  durationMs: number;
+}
+
+export interface Run {
+  outcomes: readonly Outcome[];
+  /**
+   * The reason for each capability that is
+   * missing
+   */
+  lacks: Readonly<Record<string, string | undefined>>;
+  /** A skip counts as a failure */
+  strict: boolean;
+}
 
 /**
  * Lists the skipped tests by reason, and the failed ones. The last line is `N passed, N failed`, followed by
  * `, N skipped` if there are any.
- * @param {Run} run @returns {{ readonly lines: readonly string[], readonly green: boolean }}
  */
-export function summarize({ outcomes, lacks, strict }) {
-  /** @type {Map<string, Outcome[]>} */
-  const skips = new Map();
-  /** @type {Outcome[]} */
-  const failures = [];
+export function summarize({ outcomes, lacks, strict }: Run): {
+  readonly lines: readonly string[];
+  readonly green: boolean;
+} {
+  const skips: Map<string, Outcome[]> = new Map();
+  const failures: Outcome[] = [];
   for (const outcome of outcomes) {
     if (outcome.state === 'passed') continue;
     const reason = outcome.state === 'skipped' ? reasonOf(outcome, lacks) : null;
@@ -45,14 +53,12 @@ export function summarize({ outcomes, lacks, strict }) {
   return { lines, green: failed === 0 };
 }
 
-/** @param {Outcome} outcome @param {Run['lacks']} lacks */
-function reasonOf({ tags, note }, lacks) {
+function reasonOf({ tags, note }: Outcome, lacks: Run['lacks']) {
   const missing = tags.find((tag) => lacks[tag] !== undefined);
   return missing === undefined ? note : `no ${missing}: ${lacks[missing]}`;
 }
 
-/** @param {readonly Outcome[]} tests */
-function countsByFile(tests) {
+function countsByFile(tests: readonly Outcome[]) {
   return [...new Set(tests.map(({ file }) => file))].toSorted().map((file) => {
     const count = tests.filter((each) => each.file === file).length;
     return `    ${file} (${count} ${count === 1 ? 'test' : 'tests'})`;

@@ -1,29 +1,44 @@
-/**
- * The tiers of tests. Each is a directory of `test/` and a project of vitest.
- * @typedef {object} Tier
- * @property {string} name
- * @property {string} [parent] the directory of `test/` that contains its directory, if it is a subdirectory
- * @property {number} timeoutMs of one test. It is generous, because it must hold on a busy machine
- * @property {number} group groups run one after another, in ascending order. Group 0 needs no build
- * @property {boolean} parallel whether its files may run beside each other and beside those of its group
- * @property {number} [shortGroup] in `npm test`, which checks no times, its files run in parallel with this
- *   group
- * @property {readonly import('./capabilities.mjs').CapabilityName[]} [needs] the capabilities that its tests
- *   may be tagged with
- * @property {true} [shared] its files share processes, so that modules are loaded and compiled once
- * @property {string} [setup] a module that runs once, before the first file, instead of the build
- * @property {true} [campaign] it writes a report and runs as long as its script says, so no test command
- *   includes it
- */
+/** The tiers of tests. Each is a directory of `test/` and a project of vitest. */
+import type { CapabilityName } from './capabilities.ts';
+
+export interface Tier {
+  name: string;
+  /** The directory of `test/` that contains its directory, if it is a subdirectory */
+  parent?: string;
+  /** Of one test. It is generous, because it must hold on a busy machine */
+  timeoutMs: number;
+  /** Groups run one after another, in ascending order. Group 0 needs no build */
+  group: number;
+  /** Whether its files may run beside each other and beside those of its group */
+  parallel: boolean;
+  /**
+   * In `npm test`, which checks no times, its files run in parallel with this
+   * group
+   */
+  shortGroup?: number;
+  /**
+   * The capabilities that its tests
+   * may be tagged with
+   */
+  needs?: readonly CapabilityName[];
+  /** Its files share processes, so that modules are loaded and compiled once */
+  shared?: true;
+  /** A module that runs once, before the first file, instead of the build */
+  setup?: string;
+  /**
+   * It writes a report and runs as long as its script says, so no test command
+   * includes it
+   */
+  campaign?: true;
+}
 
 const SECOND = 1_000;
 
 /**
  * In the full command, the tiers from `faults` on run one file at a time, because they have bounds on real
  * time.
- * @type {readonly Tier[]}
  */
-export const TIERS = [
+export const TIERS: readonly Tier[] = [
   { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true, needs: ['linux'] },
   { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
   { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
@@ -129,7 +144,7 @@ export const TIERS = [
   { name: 'soak', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
 ];
 
-/** Returns the directory of a tier, relative to the repository. @param {Tier} tier */
-export function directoryOf({ name, parent }) {
+/** Returns the directory of a tier, relative to the repository. */
+export function directoryOf({ name, parent }: Tier) {
   return parent === undefined ? `test/${name}` : `test/${parent}/${name}`;
 }

@@ -1,6 +1,6 @@
 /**
  * A process with candidates of an election, to be killed or paused (SIGSTOP):
- * `node candidate-process.mjs URL ELECTION COUNT TTL_MS`. Each elected candidate writes its token to the key
+ * `node candidate-process.ts URL ELECTION COUNT TTL_MS`. Each elected candidate writes its token to the key
  * that is named after the election until a write is rejected, and then becomes a candidate again. Prints JSON
  * lines to standard output:
  *
@@ -8,6 +8,7 @@
  *   {"rejected": 42}   a write was too late: FENCED
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { LockHandle } from 'quorate-kv';
 import { connect, QuorateError } from 'quorate-kv';
 
 const WRITE_EVERY_MS = 20;
@@ -23,11 +24,8 @@ async function stand() {
   }
 }
 
-/**
- * Ignores `lost`, so that only the store prevents late writes.
- * @param {import('quorate-kv').LockHandle} leadership
- */
-async function lead(leadership) {
+/** Ignores `lost`, so that only the store prevents late writes. */
+async function lead(leadership: LockHandle) {
   const { token } = leadership;
   for (let told = false; ; await pause(WRITE_EVERY_MS)) {
     try {
@@ -41,7 +39,6 @@ async function lead(leadership) {
   }
 }
 
-/** @param {object} news */
-function say(news) {
+function say(news: object) {
   process.stdout.write(`${JSON.stringify(news)}\n`);
 }

@@ -1,24 +1,32 @@
 /**
  * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the
  * next leader, and checks that there are never two.
- * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
- * @typedef {{ readonly token: number, readonly program: Program }} Leader
- * @typedef {{ readonly child: import('node:child_process').ChildProcess }} Program
- * @typedef {'killed' | 'paused'} Fault
- * @typedef {object} Plan
- * @property {number} programs
- * @property {number} candidates in each program
- * @property {number} ttlMs
  */
+
+import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate-kv';
 
-import { Leftovers } from '../harness/leftovers.mjs';
-import { waitFor } from '../harness/wait-for.mjs';
+import type { Cluster } from '../harness/cluster.ts';
+import { Leftovers } from '../harness/leftovers.ts';
+import { waitFor } from '../harness/wait-for.ts';
 
-const PROGRAM = fileURLToPath(new URL('candidate-process.mjs', import.meta.url));
+export type Leader = { readonly token: number; readonly program: Program };
+
+export type Program = { readonly child: ChildProcess };
+
+export type Fault = 'killed' | 'paused';
+
+export interface Plan {
+  programs: number;
+  /** In each program */
+  candidates: number;
+  ttlMs: number;
+}
+
+const PROGRAM = fileURLToPath(new URL('candidate-process.ts', import.meta.url));
 const ELECTION = 'trial';
 const WAIT_TIMEOUT_MS = 20_000;
 
@@ -26,13 +34,12 @@ export class ElectionTrial {
   #cluster;
   #plan;
   #leftovers = new Leftovers();
-  /** In the order of their messages. @type {Leader[]} */
-  #leaders = [];
-  /** Tokens with which a write was too late. @type {Set<number>} */
-  #rejected = new Set();
+  /** In the order of their messages. */
+  #leaders: Leader[] = [];
+  /** Tokens with which a write was too late. */
+  #rejected: Set<number> = new Set();
 
-  /** @param {Cluster} cluster @param {Plan} plan */
-  constructor(cluster, plan) {
+  constructor(cluster: Cluster, plan: Plan) {
     this.#cluster = cluster;
     this.#plan = plan;
   }
@@ -47,9 +54,8 @@ export class ElectionTrial {
    * Kills or pauses the leader's process, and optionally the node that leads the cluster. Returns the time
    * until another leader has written. When it resolves, all processes run again, and a paused leader's late
    * write was rejected.
-   * @param {Fault} fault @param {boolean} withNode
    */
-  async round(fault, withNode) {
+  async round(fault: Fault, withNode: boolean) {
     const { token, program } = await this.#leaderAfter(0);
     const node = withNode ? await this.#cluster.leader() : null;
     const since = performance.now();
@@ -73,11 +79,8 @@ export class ElectionTrial {
     return tookMs;
   }
 
-  /**
-   * Returns the violations that the store and the processes report. It is empty if there are none. @returns
-   * {Promise<string[]>}
-   */
-  async violations() {
+  /** Returns the violations that the store and the processes report. It is empty if there are none. */
+  async violations(): Promise<string[]> {
     const tokens = this.#leaders.map(({ token }) => token);
     const twice = tokens.filter((token, place) => tokens.indexOf(token) !== place);
     const violations = twice.map((token) => `two were elected with token ${token}`);
@@ -112,15 +115,13 @@ export class ElectionTrial {
     this.#leftovers.addProcess(child.pid);
     child.once('exit', () => this.#leftovers.removeProcess(child.pid));
     createInterface({ input: child.stdout }).on('line', (line) => {
-      /** @type {{ led?: number, rejected?: number }} */
-      const { led, rejected } = JSON.parse(line);
+      const { led, rejected }: { led?: number; rejected?: number } = JSON.parse(line);
       if (led !== undefined) this.#leaders.push({ token: led, program: { child } });
       if (rejected !== undefined) this.#rejected.add(rejected);
     });
   }
 
-  /** @param {number} token */
-  async #leaderAfter(token) {
+  async #leaderAfter(token: number) {
     const newest = () => this.#leaders.findLast((leader) => leader.token > token);
     return await waitFor(`a leader after ${token}`, newest, WAIT_TIMEOUT_MS);
   }

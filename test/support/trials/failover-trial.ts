@@ -1,10 +1,12 @@
 /**
  * Measures what clients notice when the leader ends, in one trial each for a crash and a graceful stop. After
  * a trial the node runs again and the cluster is complete.
- * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
- * @typedef {{ put(key: string, value: string): Promise<unknown> }} Writer
  */
-import { waitFor } from '../harness/wait-for.mjs';
+
+import type { Cluster } from '../harness/cluster.ts';
+import { waitFor } from '../harness/wait-for.ts';
+
+export type Writer = { put(key: string, value: string): Promise<unknown> };
 
 const WRITERS = 8;
 /** The number of writes before and after a graceful stop. */
@@ -14,9 +16,8 @@ const WAIT_TIMEOUT_MS = 20_000;
 /**
  * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began
  * after it.
- * @param {Cluster} cluster @param {Writer} db @returns {Promise<number>}
  */
-export async function killLeaderTrial(cluster, db) {
+export async function killLeaderTrial(cluster: Cluster, db: Writer): Promise<number> {
   const leader = await cluster.leader();
   const killedAt = performance.now();
   const gone = leader.kill9();
@@ -28,8 +29,7 @@ export async function killLeaderTrial(cluster, db) {
   return failoverMs;
 }
 
-/** @param {Writer} db @param {number} deadline */
-async function firstAcknowledged(db, deadline) {
+async function firstAcknowledged(db: Writer, deadline: number) {
   for (;;) {
     try {
       return await db.put('failover/kill', 'x');
@@ -42,10 +42,11 @@ async function firstAcknowledged(db, deadline) {
 /**
  * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time
  * without any acknowledgement, and every error.
- * @param {Cluster} cluster @param {Writer} db
- * @returns {Promise<{ slowestWriteMs: number, longestGapMs: number, writes: number, errors: string[] }>}
  */
-export async function stopLeaderTrial(cluster, db) {
+export async function stopLeaderTrial(
+  cluster: Cluster,
+  db: Writer,
+): Promise<{ slowestWriteMs: number; longestGapMs: number; writes: number; errors: string[] }> {
   const leader = await cluster.leader();
   const traffic = new Traffic(db);
   await traffic.acknowledge(WRITES_AROUND);
@@ -65,12 +66,10 @@ class Traffic {
   #slowestWriteMs = 0;
   #longestGapMs = 0;
   #lastAt = performance.now();
-  /** @type {string[]} */
-  #errors = [];
+  #errors: string[] = [];
   #lanes;
 
-  /** @param {Writer} db */
-  constructor(db) {
+  constructor(db: Writer) {
     this.#lanes = Array.from({ length: WRITERS }, (_, lane) => this.#write(db, `failover/stop/${lane}`));
   }
 
@@ -81,8 +80,8 @@ class Traffic {
     this.#errors = [];
   }
 
-  /** Resolves after this number of further acknowledgements. @param {number} count */
-  async acknowledge(count) {
+  /** Resolves after this number of further acknowledgements. */
+  async acknowledge(count: number) {
     const goal = this.#writes + count;
     await waitFor(`${count} writes`, () => (this.#writes >= goal ? true : undefined), WAIT_TIMEOUT_MS);
   }
@@ -98,8 +97,7 @@ class Traffic {
     };
   }
 
-  /** @param {Writer} db @param {string} key */
-  async #write(db, key) {
+  async #write(db: Writer, key: string) {
     while (this.#running) {
       const begunAt = performance.now();
       try {
@@ -111,8 +109,7 @@ class Traffic {
     }
   }
 
-  /** @param {number} begunAt @param {number} now */
-  #acknowledged(begunAt, now) {
+  #acknowledged(begunAt: number, now: number) {
     this.#writes += 1;
     this.#slowestWriteMs = Math.max(this.#slowestWriteMs, now - begunAt);
     this.#longestGapMs = Math.max(this.#longestGapMs, now - this.#lastAt);

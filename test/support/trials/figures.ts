@@ -1,14 +1,14 @@
 /** Formats numbers for reports: medians with their range, percentiles and tables. */
 
-/** @param {readonly number[]} values @param {number} fraction 0 to 1 @returns {number} */
-export function percentile(values, fraction) {
+/** @param fraction 0 to 1 */
+export function percentile(values: readonly number[], fraction: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   if (sorted.length === 0) return Number.NaN;
   return sorted[Math.max(0, Math.ceil(fraction * sorted.length) - 1)] ?? Number.NaN;
 }
 
-/** For an even number of values, the mean of the two in the middle. @param {readonly number[]} values */
-export function median(values) {
+/** For an even number of values, the mean of the two in the middle. */
+export function median(values: readonly number[]) {
   const upper = -percentile(
     values.map((value) => -value),
     0.5,
@@ -16,26 +16,26 @@ export function median(values) {
   return (percentile(values, 0.5) + upper) / 2;
 }
 
-/** Three significant digits, with separators between thousands. @param {number} value */
-export function figure(value) {
+/** Three significant digits, with separators between thousands. */
+export function figure(value: number) {
   if (!Number.isFinite(value)) return '-';
   if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en-US');
   return value.toPrecision(3);
 }
 
-/** `median [min..max]` @param {readonly number[]} values */
-export function spread(values) {
+/** `median [min..max]` */
+export function spread(values: readonly number[]) {
   if (values.length === 0) return '-';
   return `${figure(median(values))} [${figure(Math.min(...values))}..${figure(Math.max(...values))}]`;
 }
 
 /**
  * A Markdown table with aligned columns.
- * @param {readonly (readonly string[])[]} rows the first one is the head
+ * @param rows the first one is the head
  */
-export function table(rows) {
+export function table(rows: readonly (readonly string[])[]) {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  const line = (/** @type {readonly string[]} */ row) =>
+  const line = (row: readonly string[]) =>
     `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(' | ')} |`;
   const [head = [], ...body] = rows;
   return [line(head), line(widths.map((width) => '-'.repeat(width))), ...body.map(line)].join('\n');

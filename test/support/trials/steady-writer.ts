@@ -1,21 +1,21 @@
 /** Clients that write at a constant rate, far below the cluster's capacity, and record each outcome. */
+
+export type Writer = { put(key: string, value: string): Promise<{ revision: number }> };
+
 const LANES = 8;
 const PAUSE_MS = 10;
 const VALUE = 'x'.repeat(256);
 
-/** @typedef {{ put(key: string, value: string): Promise<{ revision: number }> }} Writer */
-
 export class SteadyWriter {
-  /** The revisions of acknowledged writes by key. @type {Map<string, number>} */
-  acknowledged = new Map();
-  /** The error codes of the other writes. @type {string[]} */
-  failures = [];
+  /** The revisions of acknowledged writes by key. */
+  acknowledged: Map<string, number> = new Map();
+  /** The error codes of the other writes. */
+  failures: string[] = [];
   #count = 0;
   #stopped = false;
   #lanes;
 
-  /** @param {Writer} db */
-  constructor(db) {
+  constructor(db: Writer) {
     this.#lanes = Array.from({ length: LANES }, () => this.#write(db));
   }
 
@@ -24,8 +24,7 @@ export class SteadyWriter {
     await Promise.all(this.#lanes);
   }
 
-  /** @param {Writer} db */
-  async #write(db) {
+  async #write(db: Writer) {
     while (!this.#stopped) {
       this.#count += 1;
       const key = `steady/${this.#count}`;

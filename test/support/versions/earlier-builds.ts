@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-import { linesOf, run } from '../engine/command.mjs';
-import { CACHE } from '../programs/cache-directory.mjs';
-import { CHECKSUMS_FILE, RECORDINGS, recordedVersions, unpack } from './recordings.mjs';
+import { linesOf, run } from '../engine/command.ts';
+import { CACHE } from '../programs/cache-directory.ts';
+import { CHECKSUMS_FILE, RECORDINGS, recordedVersions, unpack } from './recordings.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
@@ -15,8 +15,11 @@ export function earlierVersions() {
   return chosen === undefined ? recordedVersions() : [chosen];
 }
 
-/** Returns the directory of the built checkout. @param {string} version one of `earlierVersions()` */
-export async function provideEarlierBuild(version) {
+/**
+ * Returns the directory of the built checkout.
+ * @param version one of `earlierVersions()`
+ */
+export async function provideEarlierBuild(version: string) {
   const commit = recordedVersions().includes(version)
     ? await commitOfRecording(version)
     : await git('rev-parse', '--verify', `${version}^{commit}`);
@@ -40,9 +43,8 @@ export async function provideEarlierBuild(version) {
 /**
  * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of
  * commits, a copy of the repository may lack the tags, and the directory may move.
- * @param {string} version
  */
-async function commitOfRecording(version) {
+async function commitOfRecording(version: string) {
   const blob = await git('hash-object', path.join(RECORDINGS, version, CHECKSUMS_FILE));
   const found = await git('log', '--format=%H %P', `--find-object=${blob}`, '--', `*/${CHECKSUMS_FILE}`);
   const [commit, parent] = linesOf(found).at(-1)?.split(' ') ?? [];
@@ -54,8 +56,7 @@ async function commitOfRecording(version) {
   return commit;
 }
 
-/** @param {string[]} args */
-async function git(...args) {
+async function git(...args: string[]) {
   // The full tests run as root, often in the clone of another user.
   return (await run('git', ['-c', `safe.directory=${ROOT}`, ...args], { cwd: ROOT })).trim();
 }

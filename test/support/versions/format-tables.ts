@@ -3,18 +3,24 @@
  * row.
  */
 
-/** @param {string} name */
-const built = async (name) => await import(new URL(`../../../dist/${name}.js`, import.meta.url).href);
+export type Schema = {
+  type: string;
+  entries?: Record<string, Schema>;
+  wrapped?: Schema;
+  item?: Schema;
+  options?: Schema[];
+};
 
-/** Returns the highest feature level of the built package, such as `0.3`. @returns {Promise<string>} */
-export async function builtLevel() {
+const built = async (name: string) => await import(new URL(`../../../dist/${name}.js`, import.meta.url).href);
+
+/** Returns the highest feature level of the built package, such as `0.3`. */
+export async function builtLevel(): Promise<string> {
   const { FEATURE_LEVELS, releaseForFeatureLevel } = await built('wire/versions');
   return releaseForFeatureLevel(FEATURE_LEVELS.max);
 }
 
 export async function formatTables() {
-  /** @type {typeof import('../../../src/ops/index.ts')} */
-  const { SPECS } = await built('ops/index');
+  const { SPECS }: typeof import('../../../src/ops/index.ts') = await built('ops/index');
   return {
     operations: Object.entries(SPECS).map(([name, { tag, request, response }]) =>
       JSON.stringify([name, tag, request, response]).replaceAll('"', ''),
@@ -26,13 +32,8 @@ export async function formatTables() {
   };
 }
 
-/**
- * Lists the path and type of each field of a valibot schema.
- * @typedef {{ type: string, entries?: Record<string, Schema>, wrapped?: Schema, item?: Schema, options?:
- *   Schema[] }} Schema
- * @param {Schema} schema @returns {string[]}
- */
-function fieldsOf({ type, entries, wrapped, item, options }, at = '') {
+/** Lists the path and type of each field of a valibot schema. */
+function fieldsOf({ type, entries, wrapped, item, options }: Schema, at = ''): string[] {
   if (entries !== undefined) {
     return Object.entries(entries).flatMap(([name, field]) => fieldsOf(field, `${at}.${name}`));
   }

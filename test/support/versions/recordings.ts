@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../engine/command.mjs';
+import { run } from '../engine/command.ts';
 
 export const RECORDINGS = path.resolve(import.meta.dirname, '../../process/upgrade');
 export const CHECKSUMS_FILE = 'checksums.txt';
@@ -14,11 +14,8 @@ export function recordedVersions() {
   return readdirSync(RECORDINGS).filter((name) => /^\d+\.\d+$/u.test(name));
 }
 
-/**
- * Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`.
- * @param {string} dir
- */
-export async function checksumsOf(dir) {
+/** Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`. */
+export async function checksumsOf(dir: string) {
   let lines = '';
   for (const name of (await readdir(dir)).toSorted()) {
     if (name === CHECKSUMS_FILE) continue;
@@ -28,8 +25,8 @@ export async function checksumsOf(dir) {
   return lines;
 }
 
-/** Unpacks a `.tar.gz` file, and returns `dir`. @param {string} file @param {string} dir */
-export async function unpack(file, dir) {
+/** Unpacks a `.tar.gz` file, and returns `dir`. */
+export async function unpack(file: string, dir: string) {
   await mkdir(dir, { recursive: true });
   await run('tar', ['-xzf', file, '-C', dir]);
   return dir;

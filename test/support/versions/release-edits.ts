@@ -1,11 +1,16 @@
 /**
- * The edits of a release commit, as functions of the files' text. scripts/release/prepare.mjs applies them.
- * @typedef {object} Release
- * @property {string} owner the GitHub user or organization, or `NO_OWNER` before the first release
- * @property {string} version
- * @typedef {ReadonlyMap<string, string>} Files the text of each file, by its path in the repository
+ * The edits of a release commit, as functions of the files' text. scripts/release/prepare.ts applies them.
  */
 import path from 'node:path';
+
+export interface Release {
+  /** The GitHub user or organization, or `NO_OWNER` before the first release */
+  owner: string;
+  version: string;
+}
+
+/** The text of each file, by its path in the repository */
+export type Files = ReadonlyMap<string, string>;
 
 /** Stands for the owner in addresses until the first release. */
 export const NO_OWNER = 'OWNER';
@@ -19,29 +24,28 @@ const USER_FILE = /^(?:package\.json$|README\.md$|cluster\/|docs\/(?!internals|o
 const CLONE_COMPOSE_FILES = ['compose.yaml', 'cluster/compose.five.yaml'];
 const CHANGELOG_HEADING = /^## (.*)$/mu;
 
-/** Returns the release that package.json describes. @param {string} manifest @returns {Release} */
-export function releaseOf(manifest) {
+/** Returns the release that package.json describes. */
+export function releaseOf(manifest: string): Release {
   const { version, homepage } = JSON.parse(manifest);
   return { owner: new URL(homepage).pathname.split('/')[1] ?? NO_OWNER, version };
 }
 
-/** Throws unless the owner is a GitHub name. @param {string} owner */
-export function checkOwner(owner) {
+/** Throws unless the owner is a GitHub name. */
+export function checkOwner(owner: string) {
   if (!/^[A-Za-z\d](?:-?[A-Za-z\d]){0,38}$/u.test(owner) || owner === NO_OWNER) {
     throw new Error(`"${owner}" is not a GitHub user or organization; for github.com/ada/quorate, pass ada`);
   }
 }
 
-/** Returns the owner's namespace for the image and the chart. Registries reject uppercase. @param {string} owner */
-export function registryOf(owner) {
+/** Returns the owner's namespace for the image and the chart. Registries reject uppercase. */
+export function registryOf(owner: string) {
   return `ghcr.io/${owner.toLowerCase()}`;
 }
 
 /**
  * Returns the version and the date of the changelog's first section. The date is null while it is unreleased.
- * @param {string} changelog
  */
-export function newestEntryOf(changelog) {
+export function newestEntryOf(changelog: string) {
   const [, heading = ''] = CHANGELOG_HEADING.exec(changelog) ?? [];
   const [, version, date = null] =
     /^(\d+\.\d+\.\d+) – (?:unreleased|(\d{4}-\d\d-\d\d))$/u.exec(heading) ?? [];
@@ -58,17 +62,13 @@ export function newestEntryOf(changelog) {
 /**
  * Returns the files as they are in the release commit of the changelog's newest version. Throws if the owner
  * is not a GitHub name, or if a passage to replace is missing.
- * @param {Files} original
- * @param {string} owner
- * @param {string} date YYYY-MM-DD
- * @returns {Files}
+ * @param date YYYY-MM-DD
  */
-export function releasedFiles(original, owner, date) {
+export function releasedFiles(original: Files, owner: string, date: string): Files {
   checkOwner(owner);
   const files = new Map(original);
-  const read = (/** @type {string} */ file) => files.get(file) ?? '';
-  /** @param {string} file @param {RegExp} passage @param {string} replacement */
-  const replace = (file, passage, replacement) => {
+  const read = (file: string) => files.get(file) ?? '';
+  const replace = (file: string, passage: RegExp, replacement: string) => {
     if (read(file).search(passage) < 0) throw new Error(`${file} has no passage that matches ${passage}`);
     files.set(
       file,
@@ -100,18 +100,15 @@ export function releasedFiles(original, owner, date) {
   return files;
 }
 
-/** Makes the links of a published section relative to its new page. @param {string} page @param {string} section */
-function withLinksFrom(page, section) {
+/** Makes the links of a published section relative to its new page. */
+function withLinksFrom(page: string, section: string) {
   return section.replaceAll(/(?<=\]\()\.\.[^)#]+/gu, (link) =>
     path.posix.relative(path.posix.dirname(page), path.posix.join(PUBLISHED_SECTIONS, link)),
   );
 }
 
-/**
- * Replaces the owner in addresses, and the version in the names of files and images.
- * @param {string} text @param {Release} previous @param {Release} next
- */
-function withNames(text, previous, { owner, version }) {
+/** Replaces the owner in addresses, and the version in the names of files and images. */
+function withNames(text: string, previous: Release, { owner, version }: Release) {
   const oldVersion = `${previous.version.replaceAll('.', '[.]')}\\b`;
   return text
     .replaceAll(`github.com/${previous.owner}/quorate`, `github.com/${owner}/quorate`)

@@ -1,7 +1,7 @@
 /** Checks the tables of rules in docs/internals/raft.md against the code, the unit tests and the mutants. */
 import { expect, test } from 'vitest';
 
-import { MUTANTS } from '../../simulator/mutants/mutants.mjs';
+import { MUTANTS } from '../../simulator/mutants/mutants.ts';
 import { readText } from '../repository.ts';
 
 const ROW =

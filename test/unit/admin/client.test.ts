@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
 
 type Reaction = (response: ServerResponse) => unknown;
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { buildReport, fetchNodeStatus } from '../../../src/cli/cluster/fetch-status.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { IDS } from './doctor-cases.ts';
 

@@ -3,7 +3,7 @@ import { runInThisContext } from 'node:vm';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { readText } from '../../tidy/repository.ts';
 import { failedResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';

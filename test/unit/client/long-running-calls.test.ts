@@ -3,7 +3,7 @@ import { getEventListeners, once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 import { failedResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 

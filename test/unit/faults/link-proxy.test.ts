@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { DROP, HOLD, Lane, PASS } from '../../support/faults/lane.ts';
 import { LinkProxy } from '../../support/faults/link-proxy.ts';
-import { waitFor } from '../../support/harness/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.ts';
 
 let server: Server;
 let proxy: LinkProxy;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { numberOf } from '../../support/number-of.mjs';
+import { numberOf } from '../../support/number-of.ts';
 
 test('a numeric option accepts plain non-negative numbers, and rejects other text with an error that names it', () => {
   expect(['50', '0', '0.5'].map((text) => numberOf('--cuts', text))).toEqual([50, 0, 0.5]);

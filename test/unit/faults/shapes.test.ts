@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import type { Reachability } from '../../support/harness/shapes.mjs';
-import { bridged, inChain, inRing, partitioned } from '../../support/harness/shapes.mjs';
+import type { Reachability } from '../../support/harness/shapes.ts';
+import { bridged, inChain, inRing, partitioned } from '../../support/harness/shapes.ts';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 

@@ -17,14 +17,14 @@ function write(name: string, text: string): void {
   writeFileSync(at(name), text);
 }
 
-const build = () => spawnSync(process.execPath, [at('scripts/build/build.mjs')], { encoding: 'utf8' });
+const build = () => spawnSync(process.execPath, [at('scripts/build/build.ts')], { encoding: 'utf8' });
 const rebuilds = (): boolean => build().stderr.includes('Building');
 
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'quorate-build-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   cpSync(path.join(import.meta.dirname, '../../../scripts/build'), at('scripts/build'), { recursive: true });
-  write('scripts/build/bundle.mjs', '');
+  write('scripts/build/bundle.ts', '');
   write('node_modules/typescript/bin/tsc', COMPILER);
   write('src/kv/a.ts', '1');
   expect(build().status).toBe(0);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { missingReason } from '../../support/suite/capabilities.mjs';
-import { type Outcome, summarize } from '../../support/suite/summary.mjs';
+import { missingReason } from '../../support/suite/capabilities.ts';
+import { type Outcome, summarize } from '../../support/suite/summary.ts';
 
 function outcome(state: Outcome['state'], more: Partial<Outcome> = {}): Outcome {
   return { file: 'a.test.ts', title: 'it works', state, tags: [], note: null, durationMs: 0, ...more };

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import type { Api, ApiList, ApiObject } from './api.ts';
 
 const COLLECTION = '/api/v1/namespaces/default/configmaps';

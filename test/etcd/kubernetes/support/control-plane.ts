@@ -3,10 +3,10 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { CACHE } from '../../../support/programs/cache-directory.mjs';
-import { KUBERNETES } from '../../../support/programs/conda-programs.mjs';
+import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
+import { CACHE } from '../../../support/programs/cache-directory.ts';
+import { KUBERNETES } from '../../../support/programs/conda-programs.ts';
 import { Api } from './api.ts';
 import { flags, type Network } from './network.ts';
 import type { Store } from './store.ts';

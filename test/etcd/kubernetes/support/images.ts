@@ -7,10 +7,10 @@ import path from 'node:path';
 
 import packageJson from '../../../../package.json' with { type: 'json' };
 import { copyFiles, programFiles } from '../../../../src/testing/containers/image-files.ts';
-import { run } from '../../../support/engine/command.mjs';
-import { filesOfImage } from '../../../support/engine/node-image.mjs';
-import { findProgram } from '../../../support/engine/system-packages.mjs';
-import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.mjs';
+import { run } from '../../../support/engine/command.ts';
+import { filesOfImage } from '../../../support/engine/node-image.ts';
+import { findProgram } from '../../../support/engine/system-packages.ts';
+import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.ts';
 import { ROOT, readText } from '../../../tidy/repository.ts';
 
 /** The guide names an example registry until the first release, and the real one afterward. */

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
-import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { CNI_PLUGINS } from '../../../support/engine/system-packages.ts';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { CONTEXT, type ControlPlane, programOf, WAIT_TIMEOUT_MS } from './control-plane.ts';
 import { SANDBOX_IMAGE, writeImages } from './images.ts';
 import type { Host, Network } from './network.ts';

@@ -7,10 +7,10 @@ import { readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, onTestFailed } from 'vitest';
 
-import { type CommandOptions, run } from '../../../support/engine/command.mjs';
-import { findProgram } from '../../../support/engine/system-packages.mjs';
-import { ProcessGroup } from '../../../support/harness/process-group.mjs';
-import { type Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
+import { type CommandOptions, run } from '../../../support/engine/command.ts';
+import { findProgram } from '../../../support/engine/system-packages.ts';
+import { ProcessGroup } from '../../../support/harness/process-group.ts';
+import { type Command, SupervisedProcess } from '../../../support/harness/supervised-process.ts';
 
 const SUBNET = '10.77.0';
 const TAIL_LINES = 25;

@@ -3,11 +3,11 @@ import { copyFile, cp, mkdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { expect } from 'vitest';
 
-import { linesOf } from '../../../support/engine/command.mjs';
-import { MAIN } from '../../../support/harness/local-node.mjs';
-import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { HELM, provideFromConda } from '../../../support/programs/conda-programs.mjs';
+import { linesOf } from '../../../support/engine/command.ts';
+import { MAIN } from '../../../support/harness/local-node.ts';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
+import { HELM, provideFromConda } from '../../../support/programs/conda-programs.ts';
 import { type ControlPlane, programOf, WAIT_TIMEOUT_MS } from './control-plane.ts';
 import type { Network } from './network.ts';
 

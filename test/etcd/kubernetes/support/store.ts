@@ -1,11 +1,11 @@
 /** The store of an API server: nodes of Quorate or of etcd, each on a host of its own, with TLS. */
 import path from 'node:path';
 
-import { run } from '../../../support/engine/command.mjs';
-import { MAIN } from '../../../support/harness/local-node.mjs';
-import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../../../support/programs/newest-etcd.mjs';
+import { run } from '../../../support/engine/command.ts';
+import { MAIN } from '../../../support/harness/local-node.ts';
+import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
+import { etcdToCompareAccess, newestEtcdctl } from '../../../support/programs/newest-etcd.ts';
 import { flags, type Host, type Network } from './network.ts';
 
 export type StoreKind = 'quorate' | 'etcd';

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { expect } from 'vitest';
 
 import { codeBelow } from '../../../process/cli/operations/page.ts';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
+import { OBJECT_STORAGE, provideFromConda } from '../../../support/programs/conda-programs.ts';
 import { createBucketScript } from '../../../support/programs/object-storage.ts';
 import { WAIT_TIMEOUT_MS } from './control-plane.ts';
 import type { Network } from './network.ts';

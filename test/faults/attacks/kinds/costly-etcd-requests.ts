@@ -4,15 +4,15 @@ import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { connect as connectToCluster } from 'quorate-kv';
 
-import { withPrefix } from '../../../support/etcd/grpc-frames.mjs';
+import { withPrefix } from '../../../support/etcd/grpc-frames.ts';
+import type { Attack } from '../attack.ts';
 
 const KEYS_PER_TXN = 100;
-const hex = (/** @type {string} */ text) => Buffer.from(text.replaceAll(' ', ''), 'hex');
+const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
 /** The keys from `k` to `l`. */
 const RANGE = '0a016b 12016c';
-/** @type {readonly (readonly [method: string, message: Buffer])[]} */
-const GRPC_REQUESTS = [
+const GRPC_REQUESTS: readonly (readonly [method: string, message: Buffer])[] = [
   // 700,000 empty compares.
   ['KV/Txn', hex('0a00'.repeat(700_000))],
   // A watch with 40,000 filters, each in a list of its own.
@@ -21,14 +21,12 @@ const GRPC_REQUESTS = [
   // The same keys, in descending order of their values.
   ['KV/Range', hex(`${RANGE} 2802 3004`)],
 ];
-/** @type {readonly (readonly [path: string, body: string])[]} */
-const JSON_REQUESTS = [
+const JSON_REQUESTS: readonly (readonly [path: string, body: string])[] = [
   ['/v3/kv/txn', `{"compare":[${'{},'.repeat(600_000)}{}]}`],
   ['/v3/kv/range', '{"key":"aw==","range_end":"bA=="}'],
 ];
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'requests of etcd clients with very many fields, and ranges of very many keys',
   full: { keys: 300_000, rounds: 3 },
   small: { keys: 50_000, rounds: 1 },

@@ -1,6 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { connectRaw, pack, pingRoundTrip, uint } from '../raw-client.mjs';
+import type { Attack } from '../attack.ts';
+import type { Wire } from '../raw-client.ts';
+import { connectRaw, pack, pingRoundTrip, uint } from '../raw-client.ts';
 
 const TIMEOUT_MS = 5_000;
 const REST_MS = 100;
@@ -20,17 +22,14 @@ const COMPARES = Buffer.concat([
   uint(0, 4),
 ]);
 
-/** @param {number} count @param {import('../raw-client.mjs').Wire} query */
-function reads(count, query) {
+function reads(count: number, query: Wire) {
   return pack(Array.from({ length: count }, (_, at) => [2, at + 1, TIMEOUT_MS, LINEARIZABLE, 0, query]));
 }
 
-/** @param {number} count */
-const emptyKeys = (count) => Array.from({ length: count }, () => new Uint8Array(0));
+const emptyKeys = (count: number) => Array.from({ length: count }, () => new Uint8Array(0));
 const someKeys = Array.from({ length: 1_000 }, () => Uint8Array.of(97));
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'frames of two megabytes whose requests take a second',
   full: { rounds: 20, connections: 8 },
   small: { rounds: 1, connections: 4 },

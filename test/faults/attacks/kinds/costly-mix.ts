@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { Random } from '../../../support/random.mjs';
-import { costlyRequest } from '../costly-requests.mjs';
-import { connectRaw } from '../raw-client.mjs';
+import { Random } from '../../../support/random.ts';
+import type { Attack } from '../attack.ts';
+import { costlyRequest } from '../costly-requests.ts';
+import { connectRaw } from '../raw-client.ts';
 
-/** @type {typeof import('../../../../src/wire/messages/client-codec.ts')} */
-const { encodeClientMessages } = await import(
+const { encodeClientMessages }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
   new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
 );
 
@@ -13,8 +13,7 @@ const PAUSE_MS = 20;
 /** The share of connections that never read their responses. */
 const DEAF_SHARE = 0.3;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'random valid requests at the limits for length, size and number',
   full: { forMs: 60_000, connections: 100, seed: null },
   // With twice as many, two processors and one disk are too little for what three nodes have to copy and
@@ -24,7 +23,7 @@ export const attack = {
     const seed = size.seed ?? Math.floor(Math.random() * 2 ** 32);
     process.stderr.write(`seed ${seed}\n`);
     const until = performance.now() + size.forMs;
-    const client = async (/** @type {number} */ place) => {
+    const client = async (place: number) => {
       const random = new Random(seed + place);
       while (performance.now() < until && !signal.aborted) {
         const socket = await connectRaw(random.of(cluster.nodes).client, localAddress).catch(() => null);

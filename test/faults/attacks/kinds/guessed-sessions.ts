@@ -1,12 +1,12 @@
 import { connect } from 'quorate-kv';
 
-import { writeAll } from '../many-writes.mjs';
+import type { Attack } from '../attack.ts';
+import { writeAll } from '../many-writes.ts';
 
 /** An entry of the log may open several. */
 const SESSIONS_OF_ENTRY = 2;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'guessed session ids of other clients, to answer their next writes',
   full: { writes: 50, entries: 500, lingerMs: 2_000 },
   small: { writes: 5, entries: 100, lingerMs: 500 },
@@ -20,7 +20,7 @@ export const attack = {
       for (let place = 0; place < SESSIONS_OF_ENTRY; place += 1) {
         const session = BigInt(index) * 2n ** 20n + BigInt(place);
         for (let sequence = 2; sequence < 2 + size.writes; sequence += 1) {
-          resolutions.push(/** @type {const} */ ({ type: 'resolve', session, sequence }));
+          resolutions.push({ type: 'resolve', session, sequence } as const);
         }
       }
     }
@@ -30,8 +30,8 @@ export const attack = {
   },
 };
 
-/** Of the log. @param {string} client @returns {Promise<number>} */
-async function lastIndex(client) {
+/** Of the log. */
+async function lastIndex(client: string): Promise<number> {
   const response = await fetch(`http://${client}/v1/status`);
   return Object(await response.json()).commitIndex;
 }

@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+import type { Attack } from '../attack.ts';
+
+export const attack: Attack = {
   title: 'idle connections that fill both ports during health checks',
   full: { clients: 3_000, peers: 3_000, checks: 55 },
   small: { clients: 1_100, peers: 100, checks: 20 },
@@ -18,8 +19,7 @@ export const attack = {
   },
 };
 
-/** @param {string} at @param {number} count @param {string} localAddress */
-async function occupy(at, count, localAddress) {
+async function occupy(at: string, count: number, localAddress: string) {
   const [host = '', port] = at.split(':');
   for (let opened = 1; opened <= count; opened += 1) {
     const socket = connect({ host, port: Number(port), localAddress });

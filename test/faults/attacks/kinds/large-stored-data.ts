@@ -1,32 +1,29 @@
 import { on } from 'node:events';
 import { connect } from 'quorate-kv';
+import type { WebSocket } from 'ws';
 
-import { frameOf } from '../many-writes.mjs';
-import { connectRaw } from '../raw-client.mjs';
+import type { TxnOperation, TxnStep } from '../../../../src/ops/index.ts';
+import type { Attack } from '../attack.ts';
+import type { Operation } from '../many-writes.ts';
+import { frameOf } from '../many-writes.ts';
+import { connectRaw } from '../raw-client.ts';
 
-/** @type {typeof import('../../../../src/wire/messages/client-codec.ts')} */
-const { decodeServerFrame } = await import(
+const { decodeServerFrame }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
   new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
 );
-
-/** @typedef {import('../many-writes.mjs').Operation} Operation */
-/** @typedef {import('../../../../src/ops/index.ts').TxnStep} TxnStep */
 
 const MAX_SESSIONS_BYTES = 256 << 20;
 const RANGE = { start: Buffer.from('app/'), end: Buffer.from('app0') };
 const LARGE = Buffer.from('large');
-/** @type {TxnStep} */
-const WRITE = { type: 'increment', key: Buffer.from('counter'), by: 1n };
+const WRITE: TxnStep = { type: 'increment', key: Buffer.from('counter'), by: 1n };
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'small requests that read, return or keep large stored data',
   full: { keys: 500, sessions: 150, touches: 300 },
   small: { keys: 50, sessions: 50, touches: 300 },
   async run({ cluster, leader, localAddress, size }) {
     const db = await connect(cluster.endpoints, { timeoutMs: 30_000 });
-    /** @param {Operation} operation */
-    const send = async (operation) =>
+    const send = async (operation: Operation) =>
       await inNewSession(await connectRaw(leader.client, localAddress), operation);
     await db.put('large', 'v'.repeat(1_400_000));
     await db.put('app/a', '');
@@ -34,20 +31,20 @@ export const attack = {
     for (let at = 0; at < size.keys; at += 1) await db.put(`app/b${String(at).padStart(32_000, '0')}`, '');
 
     // Each scan returns a long key as the place at which to resume.
-    const read = /** @type {const} */ ({
+    const read = {
       type: 'scan',
       range: RANGE,
       limit: 1,
       reverse: false,
       keysOnly: false,
       countOnly: false,
-    });
+    } as const;
     await send(txn([WRITE, ...times(60, txn(times(60, { type: 'historical', revision, read })))]));
-    const compare = /** @type {const} */ ({
+    const compare = {
       target: RANGE,
       operator: '>',
       operand: { type: 'version', number: 0 },
-    });
+    } as const;
     await send({ ...txn([WRITE]), when: times(128, compare) });
     for (let at = 0; at < size.sessions; at += 1) {
       await send(txn([WRITE, { type: 'get', keys: times(5, LARGE) }]));
@@ -62,22 +59,16 @@ export const attack = {
   },
 };
 
-/** @template T @param {number} length @param {T} item */
-function times(length, item) {
+function times<T>(length: number, item: T) {
   return Array.from({ length }, () => item);
 }
 
-/** @param {readonly TxnStep[]} steps @returns {import('../../../../src/ops/index.ts').TxnOperation} */
-function txn(steps) {
+function txn(steps: readonly TxnStep[]): TxnOperation {
   return { type: 'txn', when: [], do: steps, otherwise: [] };
 }
 
-/**
- * Sends the operation in a new session, and never acknowledges the response.
- * @param {import('ws').WebSocket} socket
- * @param {Operation} operation
- */
-async function inNewSession(socket, operation) {
+/** Sends the operation in a new session, and never acknowledges the response. */
+async function inNewSession(socket: WebSocket, operation: Operation) {
   socket.send(frameOf([{ type: 'sessionOpen', ttlMs: 600_000 }]));
   for await (const [frame] of on(socket, 'message', { close: ['close'] })) {
     const decoded = decodeServerFrame(frame, { maxFrameBytes: frame.length, maxElements: frame.length });

@@ -1,6 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'quorate-kv';
 
+import type { Attack } from '../attack.ts';
+
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;
 /**
@@ -14,8 +16,7 @@ const WRITERS = 4;
 const RECOVERY_MS = 150_000;
 const PAUSE_MS = 500;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'keys that fill the memory of every node',
   full: { keys: 2_000_000, untilTakenAgain: true },
   small: { keys: 60_000, untilTakenAgain: false },
@@ -47,11 +48,8 @@ export const attack = {
   },
 };
 
-/**
- * Deletes the keys and waits until the node accepts writes again.
- * @param {Awaited<ReturnType<typeof connect>>} db
- */
-async function takenAgain(db) {
+/** Deletes the keys and waits until the node accepts writes again. */
+async function takenAgain(db: Awaited<ReturnType<typeof connect>>) {
   await db.delete({ prefix: '0' });
   const until = performance.now() + RECOVERY_MS;
   while (!(await takes(db))) {
@@ -60,8 +58,7 @@ async function takenAgain(db) {
   }
 }
 
-/** @param {Awaited<ReturnType<typeof connect>>} db */
-async function takes(db) {
+async function takes(db: Awaited<ReturnType<typeof connect>>) {
   return await db.put('after', '').then(
     () => true,
     () => false,

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { connectRaw, pack, pingRoundTrip } from '../raw-client.mjs';
+import type { Attack } from '../attack.ts';
+import { connectRaw, pack, pingRoundTrip } from '../raw-client.ts';
 
 const WATCHES = 1_024;
 /** The number of watches that fit into a frame. */
@@ -10,15 +11,14 @@ const KEY_BYTES = 4_096;
 const FROM_REVISION = 2 ** 31;
 const LINGER_MS = 1_000;
 
-/** JSON needs six characters for each byte of such a key. @param {number} place */
-function keyAt(place) {
+/** JSON needs six characters for each byte of such a key. */
+function keyAt(place: number) {
   const key = Buffer.alloc(KEY_BYTES, 1);
   key.writeUInt32BE(place, KEY_BYTES - 4);
   return key;
 }
 
-/** @param {number} id @param {number} place */
-function watch(id, place) {
+function watch(id: number, place: number) {
   const filter = 0;
   const previous = false;
   const progressMs = 0;
@@ -35,8 +35,7 @@ function watch(id, place) {
   ];
 }
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'watches of long ranges',
   full: { connections: 236 },
   small: { connections: 8 },

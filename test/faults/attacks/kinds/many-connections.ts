@@ -1,27 +1,27 @@
-import { frameOf } from '../many-writes.mjs';
-import { connectRaw, pingRoundTrip } from '../raw-client.mjs';
+import type { Attack } from '../attack.ts';
+import { frameOf } from '../many-writes.ts';
+import { connectRaw, pingRoundTrip } from '../raw-client.ts';
 
 const VALUE = new Uint8Array(100);
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'one principal that writes over a hundred connections',
   full: { connections: 100, inFlight: 100, forMs: 20_000 },
   small: { connections: 100, inFlight: 30, forMs: 3_000 },
   async run({ leader, size, localAddress, signal }) {
     const until = performance.now() + size.forMs;
-    const write = async (/** @type {number} */ place) => {
+    const write = async (place: number) => {
       // On a busy machine this process is too slow for some of the handshakes.
       const socket = await connectRaw(leader.client, localAddress).catch(() => null);
       if (socket === null) return;
       const key = Buffer.from(`greedy/${place}`);
-      const put = /** @type {const} */ ({
+      const put = {
         type: 'put',
         key,
         value: VALUE,
         conditions: [],
         returnPrevious: false,
-      });
+      } as const;
       for (let id = 1; performance.now() < until && !signal.aborted; id += size.inFlight) {
         socket.send(
           frameOf(

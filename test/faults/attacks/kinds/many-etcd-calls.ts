@@ -1,10 +1,10 @@
-import { repeatCalls } from '../../../support/etcd/grpc-frames.mjs';
+import { repeatCalls } from '../../../support/etcd/grpc-frames.ts';
+import type { Attack } from '../attack.ts';
 
 /** A `RangeRequest` for the key `a`. */
 const GET = Buffer.of(0x0a, 1, 0x61);
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'thousands of calls that etcd clients send at the same moment',
   full: { connections: 30, inFlight: 1_000, forMs: 20_000 },
   small: { connections: 10, inFlight: 1_000, forMs: 3_000 },

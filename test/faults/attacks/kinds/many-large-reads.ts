@@ -1,9 +1,10 @@
 import { connect } from 'quorate-kv';
+import type { WebSocket } from 'ws';
 
-import { connectRaw } from '../raw-client.mjs';
+import type { Attack } from '../attack.ts';
+import { connectRaw } from '../raw-client.ts';
 
-/** @type {typeof import('../../../../src/wire/messages/client-codec.ts')} */
-const { encodeClientMessages } = await import(
+const { encodeClientMessages }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
   new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
 );
 
@@ -12,8 +13,7 @@ const KEY = Buffer.from('large');
 const TIMEOUT_MS = 60_000;
 const PING_EVERY_MS = 5_000;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'large values that many clients read at the same time',
   full: { clients: 300, reads: 3 },
   small: { clients: 30, reads: 2 },
@@ -26,15 +26,15 @@ export const attack = {
     const sockets = await Promise.all(
       Array.from({ length: size.clients }, () => connectRaw(leader.client, localAddress)),
     );
-    const query = /** @type {const} */ ({ type: 'get', keys: [KEY] });
+    const query = { type: 'get', keys: [KEY] } as const;
     const read = {
       timeoutMs: TIMEOUT_MS,
-      level: /** @type {const} */ ('linearizable'),
+      level: 'linearizable' as const,
       minRevision: 0,
       query,
     };
     const reads = Array.from({ length: size.reads }, (_, at) => ({
-      type: /** @type {const} */ ('read'),
+      type: 'read' as const,
       id: at + 1,
       ...read,
     }));
@@ -56,11 +56,8 @@ export const attack = {
   },
 };
 
-/**
- * Resolves when enough bytes were received, or when the node has closed the connection.
- * @param {import('ws').WebSocket} socket @param {number} enough @returns {Promise<number>}
- */
-function bytesTaken(socket, enough) {
+/** Resolves when enough bytes were received, or when the node has closed the connection. */
+function bytesTaken(socket: WebSocket, enough: number): Promise<number> {
   let bytes = 0;
   return new Promise((resolve) => {
     socket.on('close', () => resolve(bytes));

@@ -1,20 +1,17 @@
 import { connect } from 'quorate-kv';
 
-import { writeAll } from '../many-writes.mjs';
+import type { Attack } from '../attack.ts';
+import { writeAll } from '../many-writes.ts';
 
 const TTL_MS = 2 ** 40;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'one principal that grants 100,000 leases',
   full: { leases: 200_000, lingerMs: 5_000 },
   async run({ size, ...target }) {
     await writeAll(
       target,
-      Array.from(
-        { length: size.leases },
-        () => /** @type {const} */ ({ type: 'leaseGrant', id: 0n, ttlMs: TTL_MS }),
-      ),
+      Array.from({ length: size.leases }, () => ({ type: 'leaseGrant', id: 0n, ttlMs: TTL_MS }) as const),
       size.lingerMs,
     );
     const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });

@@ -1,14 +1,16 @@
 import { request as httpRequest } from 'node:http';
+import type { ClientHttp2Session } from 'node:http2';
 import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { withPrefix } from '../../../support/etcd/grpc-frames.mjs';
-import { Random } from '../../../support/random.mjs';
-import { corrupt, mutatedJson } from '../mutations.mjs';
+import type { MessageType } from '../../../../src/etcd/protobuf/message.ts';
+import { withPrefix } from '../../../support/etcd/grpc-frames.ts';
+import { Random } from '../../../support/random.ts';
+import type { Attack } from '../attack.ts';
+import { corrupt, mutatedJson } from '../mutations.ts';
 
-/** @type {Record<string, import('../../../../src/etcd/protobuf/message.ts').MessageType<unknown>>} */
-const TYPES = {};
+const TYPES: Record<string, MessageType<unknown>> = {};
 for (const name of ['kv', 'lease', 'watch', 'lock']) {
   Object.assign(
     TYPES,
@@ -29,11 +31,8 @@ const compare = [{ ...keys, target: 2, result: 1, mod_revision: 1 }];
 const success = [{ request_range: range }, { request_txn: { compare, success: [{ request_put: put }] } }];
 const watch = { ...keys, start_revision: 1, filters: [0], prev_kv: true, watch_id: 0, fragment: true };
 
-/**
- * Methods that change the members or the leader are left out.
- * @type {readonly (readonly [string, string, string, object])[]}
- */
-const CALLS = [
+/** Methods that change the members or the leader are left out. */
+const CALLS: readonly (readonly [string, string, string, object])[] = [
   ['etcdserverpb.KV/Range', 'kv/range', 'RangeRequest', range],
   ['etcdserverpb.KV/Put', 'kv/put', 'PutRequest', put],
   ['etcdserverpb.KV/DeleteRange', 'kv/deleterange', 'DeleteRangeRequest', deletion],
@@ -65,8 +64,7 @@ const CALLS = [
   ['v3electionpb.Election/Observe', 'election/observe', 'LeaderRequest', { name: key }],
 ];
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'calls of etcd clients that are changed at random, cancelled, or never read',
   full: { forMs: 60_000, seed: null },
   small: { forMs: 3_000, seed: 1 },
@@ -76,7 +74,7 @@ export const attack = {
     const [host = '', port] = leader.client.split(':');
     const target = { host, port: Number(port), localAddress };
     const until = performance.now() + size.forMs;
-    const lane = async (/** @type {number} */ place) => {
+    const lane = async (place: number) => {
       const random = new Random(seed + place);
       while (performance.now() < until && !signal.aborted) {
         const session = connect(`http://${leader.client}`, { createConnection: () => connectTcp(target) });
@@ -92,11 +90,8 @@ export const attack = {
   },
 };
 
-/**
- * Begins a call with up to three messages, over gRPC or as JSON.
- * @param {Random} random @param {import('node:http2').ClientHttp2Session} session @param {object} target
- */
-function call(random, session, target) {
+/** Begins a call with up to three messages, over gRPC or as JSON. */
+function call(random: Random, session: ClientHttp2Session, target: object) {
   const [method, path, type, sample] = random.of(CALLS);
   const isJson = random.below(4) === 0;
   const stream = isJson
@@ -112,8 +107,8 @@ function call(random, session, target) {
   return stream;
 }
 
-/** Returns the text itself if it does not fit the type. @param {string} name @param {string} text */
-function encoded(name, text) {
+/** Returns the text itself if it does not fit the type. */
+function encoded(name: string, text: string) {
   const type = TYPES[name];
   if (type === undefined) throw new Error(`unknown message ${name}`);
   try {

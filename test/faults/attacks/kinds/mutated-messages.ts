@@ -3,8 +3,9 @@ import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 
-import { Random } from '../../../support/random.mjs';
-import { mutatedFrame, mutatedRequest } from '../mutations.mjs';
+import { Random } from '../../../support/random.ts';
+import type { Attack } from '../attack.ts';
+import { mutatedFrame, mutatedRequest } from '../mutations.ts';
 
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
 const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v6' };
@@ -13,8 +14,7 @@ const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */
 const RESPONSE_MS = 50;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'recorded messages with parts of them changed at random',
   full: { forMs: 60_000, seed: null },
   small: { forMs: 5_000, seed: 1 },
@@ -23,10 +23,10 @@ export const attack = {
     process.stderr.write(`seed ${seed}\n`);
     const frames = await recordedFrames();
     const until = performance.now() + size.forMs;
-    const lane = async (/** @type {number} */ place) => {
+    const lane = async (place: number) => {
       const random = new Random(seed + place);
       while (performance.now() < until && !signal.aborted) {
-        const kind = random.of(/** @type {const} */ (['client', 'client', 'peer', 'http']));
+        const kind = random.of(['client', 'client', 'peer', 'http'] as const);
         if (kind === 'http') await sendRequests(random, leader.client, localAddress);
         else await sendFrames(random, kind, leader[kind], localAddress, frames[kind]);
       }
@@ -37,20 +37,21 @@ export const attack = {
 
 /** One frame of each message type, starting with hello. */
 async function recordedFrames() {
-  /** @type {Record<string, string>} */
-  const recorded = JSON.parse(await readFile(RECORDED, 'utf8'));
-  const of = (/** @type {string} */ side) =>
+  const recorded: Record<string, string> = JSON.parse(await readFile(RECORDED, 'utf8'));
+  const of = (side: string) =>
     Object.entries(recorded)
       .filter(([name]) => name.startsWith(`${side} `))
       .map(([, hex]) => Buffer.from(hex, 'hex'));
   return { client: of('client'), peer: of('peer') };
 }
 
-/**
- * @param {Random} random @param {'client' | 'peer'} kind @param {string} address @param {string} localAddress
- * @param {readonly Buffer[]} frames
- */
-async function sendFrames(random, kind, address, localAddress, frames) {
+async function sendFrames(
+  random: Random,
+  kind: 'client' | 'peer',
+  address: string,
+  localAddress: string,
+  frames: readonly Buffer[],
+) {
   const socket = new WebSocket(`ws://${address}`, SUBPROTOCOLS[kind], { localAddress });
   const ended = new Promise((resolve) => {
     socket.on('close', resolve);
@@ -65,8 +66,7 @@ async function sendFrames(random, kind, address, localAddress, frames) {
   socket.terminate();
 }
 
-/** @param {Random} random @param {string} address @param {string} localAddress */
-async function sendRequests(random, address, localAddress) {
+async function sendRequests(random: Random, address: string, localAddress: string) {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), localAddress });
   const ended = new Promise((resolve) => {

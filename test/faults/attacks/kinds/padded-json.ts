@@ -1,12 +1,13 @@
 import { request } from 'node:http';
 
+import type { Attack } from '../attack.ts';
+
 const BYTES = 2_000_000;
 /** A million tokens, and an integer that `JSON.parse` would round. */
 const TOKENS = `{"name":${'1 '.repeat(BYTES / 2)}1234567890123456}`;
 const WATCH = `{"create_request":{"key":"YQ=="}${' '.repeat(BYTES)}}`;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'JSON requests that are padded to 2 MB',
   full: { logins: 100, watches: 600 },
   small: { logins: 5, watches: 30 },

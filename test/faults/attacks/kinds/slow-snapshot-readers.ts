@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'quorate-kv';
 
+import type { Attack } from '../attack.ts';
+
 const MIB = 1024 * 1024;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'snapshots that are downloaded very slowly',
   // More than the system's socket buffers hold.
   full: { readers: 100, valuesMiB: 64 },
@@ -15,8 +16,7 @@ export const attack = {
     const db = await connect(cluster.endpoints, { timeoutMs: 30_000 });
     for (let place = 0; place < size.valuesMiB; place += 1) await db.put(`large/${place}`, randomBytes(MIB));
     await db.close();
-    /** @param {string} [from] */
-    const ask = async (from) => {
+    const ask = async (from?: string) => {
       const [host = '', port] = leader.client.split(':');
       const headers = { 'quorate-request': '1' };
       const options = { host, port, path: '/v1/snapshot', headers, localAddress: from, signal, agent: false };

@@ -1,13 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { beginCalls, withPrefix } from '../../../support/etcd/grpc-frames.mjs';
+import { beginCalls, withPrefix } from '../../../support/etcd/grpc-frames.ts';
+import type { Attack } from '../attack.ts';
 
 /** The method needs no credentials. */
 const LOG_IN = '/etcdserverpb.Auth/Authenticate';
 const LINGER_MS = 2_000;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'calls of etcd clients that never end',
   full: { connections: 300, calls: 1_000, heads: 900 },
   small: { connections: 140, calls: 250, heads: 20 },

@@ -1,8 +1,11 @@
 import { once } from 'node:events';
+import type { RequestOptions } from 'node:http';
 import { request } from 'node:http';
+import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { pack, uint } from '../raw-client.mjs';
+import type { Attack } from '../attack.ts';
+import { pack, uint } from '../raw-client.ts';
 
 const MIB = 1024 * 1024;
 /** The default limit of a request, minus its envelope. */
@@ -10,10 +13,7 @@ const BYTES = 1.5 * MIB - 1024;
 const HELLO = pack([[0, 1, 1, 'attack', null]]);
 const LINGER_MS = 2_000;
 
-/** @typedef {import('node:net').Socket} Socket */
-
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'large messages that all lack their last byte',
   full: { frames: 700, bodies: 300, keptMiB: 520 },
   small: { frames: 40, bodies: 20, keptMiB: 17 },
@@ -21,8 +21,7 @@ export const attack = {
   async run({ leader, size, localAddress, signal }) {
     const [host = '', port] = leader.client.split(':');
     const at = { host, port: Number(port), localAddress, agent: false };
-    /** @type {Socket[]} */
-    const sockets = [];
+    const sockets: Socket[] = [];
     for (let count = 0; count < size.frames + size.bodies && !signal.aborted; count += 1) {
       const send = count < size.frames ? sendFrame : sendBody;
       const socket = await send(at);
@@ -35,8 +34,7 @@ export const attack = {
   },
 };
 
-/** @param {import('node:http').RequestOptions} at */
-async function sendFrame(at) {
+async function sendFrame(at: RequestOptions) {
   const upgrade = request({
     ...at,
     headers: {
@@ -47,8 +45,7 @@ async function sendFrame(at) {
       'sec-websocket-protocol': 'quorate.client.v1',
     },
   });
-  /** @type {Promise<Socket | null>} */
-  const opened = new Promise((resolve) => {
+  const opened: Promise<Socket | null> = new Promise((resolve) => {
     upgrade.once('upgrade', (_response, socket) => resolve(socket));
     // On a busy machine this process is too slow for some of the handshakes.
     upgrade.once('response', () => resolve(null)).once('error', () => resolve(null));
@@ -61,13 +58,12 @@ async function sendFrame(at) {
   return socket;
 }
 
-/** The head of a binary frame whose mask is zero (RFC 6455 §5.2). @param {number} length */
-function frameHead(length) {
+/** The head of a binary frame whose mask is zero (RFC 6455 §5.2). */
+function frameHead(length: number) {
   return Buffer.concat([Buffer.of(0x82, 0x80 | 127), uint(length, 8), Buffer.alloc(4)]);
 }
 
-/** @param {import('node:http').RequestOptions} at */
-async function sendBody(at) {
+async function sendBody(at: RequestOptions) {
   const put = request({
     ...at,
     method: 'PUT',

@@ -2,12 +2,13 @@ import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect as connectToCluster } from 'quorate-kv';
 
+import type { Attack } from '../attack.ts';
+
 /** JSON needs six characters for each of these bytes. */
 const VALUE = new Uint8Array(1024 * 1024).fill(1);
 const LINGER_MS = 2_000;
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'HTTP responses that their client never reads',
   full: { gets: 2_500 },
   small: { gets: 200 },

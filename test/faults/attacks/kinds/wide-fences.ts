@@ -1,9 +1,9 @@
 import { connect } from 'quorate-kv';
 
-import { writeAll } from '../many-writes.mjs';
+import type { Attack } from '../attack.ts';
+import { writeAll } from '../many-writes.ts';
 
-/** @type {import('../attack.mjs').Attack} */
-export const attack = {
+export const attack: Attack = {
   title: 'one principal that fences all one-byte prefixes',
   full: { lingerMs: 10_000 },
   small: { lingerMs: 3_000 },
@@ -11,7 +11,7 @@ export const attack = {
     const operations = Array.from({ length: 256 }, (_, byte) => {
       // The prefix of the candidates must not start with the fenced prefix.
       const waitQueue = Buffer.from(byte === 0x78 ? 'y#' : 'x#');
-      return /** @type {const} */ ({ type: 'fenceSet', prefix: Uint8Array.of(byte), waitQueue });
+      return { type: 'fenceSet', prefix: Uint8Array.of(byte), waitQueue } as const;
     });
     await writeAll(target, operations, size.lingerMs);
     const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });

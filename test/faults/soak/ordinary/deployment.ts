@@ -3,11 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../../../support/engine/command.mjs';
-import type { Cluster } from '../../../support/harness/cluster.mjs';
-import { MAIN } from '../../../support/harness/local-node.mjs';
-import type { ProcessGroup } from '../../../support/harness/process-group.mjs';
-import { type Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
+import { run } from '../../../support/engine/command.ts';
+import type { Cluster } from '../../../support/harness/cluster.ts';
+import { MAIN } from '../../../support/harness/local-node.ts';
+import type { ProcessGroup } from '../../../support/harness/process-group.ts';
+import { type Command, SupervisedProcess } from '../../../support/harness/supervised-process.ts';
 import type { ProgramSettings } from './programs/program.ts';
 import type { Results } from './results.ts';
 

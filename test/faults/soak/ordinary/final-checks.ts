@@ -6,9 +6,9 @@ import path from 'node:path';
 import type { Db } from 'quorate-kv';
 
 import { caughtUp, stateOf } from '../../../support/agreement.ts';
-import { Cluster } from '../../../support/harness/cluster.mjs';
-import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { Cluster } from '../../../support/harness/cluster.ts';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { type Deployment, keysOf, quorate, WAIT_TIMEOUT_MS } from './deployment.ts';
 import type { Results } from './results.ts';
 

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { withFaults } from '../../../support/faults/with-faults.ts';
-import { Cluster } from '../../../support/harness/cluster.mjs';
-import { ProcessGroup } from '../../../support/harness/process-group.mjs';
+import { Cluster } from '../../../support/harness/cluster.ts';
+import { ProcessGroup } from '../../../support/harness/process-group.ts';
 import { type Deployment, deploy } from './deployment.ts';
 import { finalChecks } from './final-checks.ts';
 import { Results } from './results.ts';

@@ -1,5 +1,5 @@
 /** Checks whether the processes of the long run need more and more. */
-import { median } from '../../../support/trials/figures.mjs';
+import { median } from '../../../support/trials/figures.ts';
 
 /** The default of `historyRetentionRevisions`. Until the history is this long, a node grows by design. */
 export const RETAINED_REVISIONS = 1_000_000;

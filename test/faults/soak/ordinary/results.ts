@@ -2,8 +2,8 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { table } from '../../../support/trials/figures.mjs';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.ts';
+import { table } from '../../../support/trials/figures.ts';
 import { plot } from './plot.ts';
 import type { ProgramMessage } from './programs/program.ts';
 import { evaluate, RESOURCES, type Resource, type Series } from './resources.ts';

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { RandomSource } from '../../../simulator/kernel/random.ts';
-import type { LocalNode } from '../../../support/harness/local-node.mjs';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import type { LocalNode } from '../../../support/harness/local-node.ts';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { type FaultKind, faultOf, traceIn } from '../faults.ts';
 import { drawInjection, type Injection, shuffled } from '../plan.ts';
 import { type Deployment, WAIT_TIMEOUT_MS } from './deployment.ts';

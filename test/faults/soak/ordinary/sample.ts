@@ -5,8 +5,8 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 
-import type { LocalNode } from '../../../support/harness/local-node.mjs';
-import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
+import type { LocalNode } from '../../../support/harness/local-node.ts';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.ts';
 import type { Deployment } from './deployment.ts';
 import { RETAINED_REVISIONS } from './resources.ts';
 import { MIB, type Results } from './results.ts';

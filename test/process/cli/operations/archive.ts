@@ -1,7 +1,7 @@
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../../../support/engine/command.mjs';
+import { run } from '../../../support/engine/command.ts';
 import { ROOT, readText } from '../../../tidy/repository.ts';
 
 const SCRIPT = 'cluster/systemd/versions.sh';

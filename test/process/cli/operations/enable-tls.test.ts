@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { codeBelow } from './page.ts';
 import { Site } from './site.ts';
 

@@ -14,8 +14,8 @@ import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect } from '../../../../src/client/index.ts';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
+import { SteadyWriter } from '../../../support/trials/steady-writer.ts';
 import { readText } from '../../../tidy/repository.ts';
 import { blocksOf, codeBelow, OLD_VERSION } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { onTestFailed, onTestFinished } from 'vitest';
 
-import { freeAddresses } from '../../../support/harness/free-ports.mjs';
-import { Leftovers } from '../../../support/harness/leftovers.mjs';
+import { freeAddresses } from '../../../support/harness/free-ports.ts';
+import { Leftovers } from '../../../support/harness/leftovers.ts';
 import { ROOT } from '../../../tidy/repository.ts';
 import { writeArchive } from './archive.ts';
 import { NEW_VERSION, OLD_VERSION } from './page.ts';

@@ -8,7 +8,7 @@ import { HEALTHY_DISK } from '../../../simulator/disk/index.ts';
 import type { Observation } from '../../../simulator/invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../../simulator/node/simulated-node.ts';
 import { FRESH_SEED } from '../../../support/runs.ts';
-import { median } from '../../../support/trials/figures.mjs';
+import { median } from '../../../support/trials/figures.ts';
 import { LinkedCluster } from '../connectivity/linked-cluster.ts';
 
 const TIMING = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Entry } from '../../../../src/client/index.ts';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db, type Leadership, QuorateError } from '../../../../src/client/index.ts';
-import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { waitFor } from '../../../support/harness/wait-for.ts';
 import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 

@@ -26,7 +26,7 @@ import { type Endpoint, parseEndpoints } from '../../../../src/wire/names/endpoi
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
-import { freeAddresses } from '../../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../../support/harness/free-ports.ts';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 import { ScriptedNode } from '../../client/scripted-node.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';

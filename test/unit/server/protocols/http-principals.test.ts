@@ -28,7 +28,7 @@ import { CONSOLE_PATHS } from '../../../../src/server/protocols/http/console-fil
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
-import { freeAddresses } from '../../../support/harness/free-ports.mjs';
+import { freeAddresses } from '../../../support/harness/free-ports.ts';
 import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 

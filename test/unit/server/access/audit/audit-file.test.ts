@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { AuditFile, MAX_WAITING_BYTES } from '../../../../../src/server/access/audit/audit-file.ts';
-import { waitFor } from '../../../../support/harness/wait-for.mjs';
+import { waitFor } from '../../../../support/harness/wait-for.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
 let dir = '';
