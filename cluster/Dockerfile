@@ -14,7 +14,7 @@ COPY . ./
 # peer of valibot.
 ARG BUILD="npm ci --include=dev --ignore-scripts --no-audit && npm run build \
   && npm prune --omit=dev --ignore-scripts --no-audit \
-  && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc src scripts dist/sim ~/.npm && chmod -R a+rX ."
+  && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc src scripts ~/.npm && chmod -R a+rX ."
 RUN ["node", "-e", "if (!fs.existsSync('dist')) child_process.execSync(process.env.BUILD, { stdio: 'inherit' }); fs.symlinkSync('/app/dist/bin/quorate.js', '/usr/local/bin/quorate');"]
 
 # The directories belong to an unnamed, unprivileged user. New volumes take over the owner. Those in /ca are for

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
+import { nodeArgs } from '../../test/support/node-args.ts';
 import type { Contender } from './contenders/list.ts';
 import type { Order, Result } from './load.ts';
 import type { CpuReading, CpuShare } from './processes.ts';
@@ -131,7 +132,8 @@ export async function generate(
   order: Partial<Order>,
   serverPids: readonly number[] = [],
 ) {
-  const command = contender.generator === undefined ? [process.execPath, LOAD] : await contender.generator();
+  const command =
+    contender.generator === undefined ? [process.execPath, ...nodeArgs(LOAD)] : await contender.generator();
   return new Generator(
     command,
     { ...DEFAULTS, ...order, contender: name, checkout: contender.checkout, targets },

@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate-kv';
 
 import { Cluster } from '../../test/support/harness/cluster.ts';
+import { nodeArgs } from '../../test/support/node-args.ts';
 import { figure, percentile, spread, table } from '../../test/support/trials/figures.ts';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
@@ -66,7 +67,7 @@ async function measure({ connections, watchesEach }: { connections: number; watc
 
 /** Starts the connections in another process, and resolves when all are open. */
 async function gather(address: string, connections: number, watchesEach: number) {
-  const program = spawn(process.execPath, [CROWD, address, `${connections}`, `${watchesEach}`, '2'], {
+  const program = spawn(process.execPath, nodeArgs(CROWD, address, `${connections}`, `${watchesEach}`, '2'), {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   await once(createInterface({ input: program.stdout }), 'line', {

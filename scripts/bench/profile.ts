@@ -12,6 +12,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
+import { nodeArgs } from '../../test/support/node-args.ts';
 import { figure, table } from '../../test/support/trials/figures.ts';
 import { THIS_CHECKOUT } from './checkout.ts';
 import { quorateIn } from './contenders/list.ts';
@@ -72,7 +73,12 @@ async function measure(order: Partial<Order>): Promise<Profiled[]> {
   await Promise.all(inspectors.map((each) => each.startProfile()));
   const profiledClient = {
     ...quorate,
-    generator: async () => [process.execPath, '--cpu-prof', `--cpu-prof-dir=${clientDirectory}`, LOAD],
+    generator: async () => [
+      process.execPath,
+      '--cpu-prof',
+      `--cpu-prof-dir=${clientDirectory}`,
+      ...nodeArgs(LOAD),
+    ],
   };
   const window = { warmupMs: 1_000, measureMs: Number(flags.seconds) * 1_000 };
   const pids = nodes.map((server) => server.pid);

@@ -21,13 +21,13 @@ const STAMP = path.join('dist', '.build-stamp');
  * Calls `build` unless `dist` is the complete result of a successful build of the current inputs.
  * @param build must not return if it fails
  */
-export function buildIfStale(root: string, build: () => void) {
+export async function buildIfStale(root: string, build: () => Promise<void>): Promise<void> {
   const file = path.join(root, STAMP);
   // Hashed before the build, so that an edit during the build triggers another one.
   const inputs = hashOf(root, INPUTS);
   const stamp = () => `${inputs} ${hashOf(root, ['dist'])}\n`;
   if (existsSync(file) && readFileSync(file, 'utf8') === stamp()) return;
-  build();
+  await build();
   writeFileSync(file, stamp());
 }
 

@@ -26,11 +26,11 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
+import type { SoakResult } from '../../test/faults/soak/soak-result.ts';
 import { withEngine } from '../../test/support/engine/engine.ts';
 import { EngineMissing } from '../../test/support/engine/missing.ts';
 import { numberOf } from '../../test/support/number-of.ts';
 import { runOrdinaryUse } from './support/ordinary-use.ts';
-import type { SoakResult } from './support/soak-report.ts';
 import { reportOf, tableOf } from './support/soak-report.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

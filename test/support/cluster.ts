@@ -1,13 +1,13 @@
 /** Clusters of test/support/harness for one test. If the test fails, the nodes' logs are printed. */
 import { onTestFailed } from 'vitest';
 
+import type { NodeStatus } from '../../src/admin/status.ts';
 import type { Backend } from './harness/backend.ts';
 import { Cluster } from './harness/cluster.ts';
 import type { LocalNode } from './harness/local-node.ts';
 import { Processes, type ProcessOptions } from './harness/processes.ts';
-import type { Status } from './harness/status.ts';
 
-export type { Cluster, LocalNode, Status };
+export type { Cluster, LocalNode, NodeStatus };
 export type Database = Awaited<ReturnType<Cluster['connect']>>;
 
 /**

@@ -3,7 +3,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
 import { run } from '../../../test/support/engine/command.ts';
-import type { Command } from './servers.ts';
+import type { Command } from '../../../test/support/harness/supervised-process.ts';
 
 const SOURCE = fileURLToPath(new URL('delay-fsync.c', import.meta.url));
 

@@ -129,7 +129,7 @@ function rootClient(etcdctl: string, tls: string) {
       timeoutMs: READY_MS,
     });
   return {
-    statusOf: async (server) => JSON.parse(await send(server, 'endpoint status'))[0].Status,
+    statusOf: async (server: Place) => JSON.parse(await send(server, 'endpoint status'))[0].Status,
     async enableRbac(server: Place) {
       await send(server, 'role add load');
       await send(server, `role grant-permission load --prefix readwrite ${PERMITTED_PREFIX}`);

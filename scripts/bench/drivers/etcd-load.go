@@ -1,4 +1,4 @@
-// The load generator for etcd: load.mjs in Go, on etcd's own client. Same order, same lines, same result.
+// The load generator for etcd: load.ts in Go, on etcd's own client. Same order, same lines, same result.
 package main
 
 import (
@@ -314,7 +314,7 @@ func (l *load) putMany(ctx context.Context, client *clientv3.Client, first int64
 	return err
 }
 
-// keyOf and scattered are those of keys.mjs.
+// keyOf and scattered are those of keys.ts.
 func keyOf(number int64) string { return fmt.Sprintf("key-%012d", number) }
 
 func scattered(number int64) int64 { return int64(uint32(number) * 0x9e3779b1) }

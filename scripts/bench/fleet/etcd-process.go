@@ -1,4 +1,4 @@
-// A process of a fleet with etcd's own client: sdk-process.mjs in Go. See fleet.mjs for the order and the status.
+// A process of a fleet with etcd's own client: sdk-process.ts in Go. See fleet.ts for the order and the status.
 package main
 
 import (
@@ -157,7 +157,7 @@ func watchRegistrations(client *clientv3.Client) {
 	log.Fatal("the watch of the registrations was closed")
 }
 
-// Sends each change to one node after another until it is acknowledged; see sdk-process.mjs.
+// Sends each change to one node after another until it is acknowledged; see sdk-process.ts.
 func writeChanges() {
 	var clients []*clientv3.Client
 	for _, target := range order.Targets {

@@ -4,9 +4,10 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from 'quorate-kv';
 
+import type { Figures } from '../figure-names.ts';
 import { keyOf } from '../keys.ts';
 import { cpuBetween, readCpu } from '../processes.ts';
-import type { Figures, Trial } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 import { withClients } from './clients.ts';
 
 const QUEUE = 'bench';

@@ -11,11 +11,12 @@ import { percentile } from '../../../test/support/trials/figures.ts';
 import { ask } from '../contenders/etcd.ts';
 import type { Instance, Server } from '../contenders/list.ts';
 import { COMMAND_TIMEOUT_MS } from '../contenders/servers.ts';
+import type { Figures } from '../figure-names.ts';
 import { MAINTENANCE_PHASES } from '../figure-names.ts';
 import { epochMs, generate } from '../generator.ts';
 import type { Call } from '../load.ts';
 import { cpuBetween, readCpu } from '../processes.ts';
-import type { Figures, Workload } from '../workloads.ts';
+import type { Workload } from '../workloads.ts';
 import { fill } from './fill.ts';
 
 export type Cluster = Instance & Required<Pick<Instance, 'backups' | 'members'>>;

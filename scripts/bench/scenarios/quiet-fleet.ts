@@ -6,10 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { figure } from '../../../test/support/trials/figures.ts';
 import type { Instance, Server } from '../contenders/list.ts';
+import type { Figures } from '../figure-names.ts';
 import { EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
 import { epochMs } from '../generator.ts';
 import { cpuBetween, readCpu, watchGibPerDay } from '../processes.ts';
-import type { Figures, Trial, Workload } from '../workloads.ts';
+import type { Trial, Workload } from '../workloads.ts';
 
 export type Phase = { name: 'steady' | 'change' | 'freeze' | 'kill'; leader: Server };
 

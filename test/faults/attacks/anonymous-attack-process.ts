@@ -44,7 +44,7 @@ async function runAll() {
 }
 
 async function repeat({ name, nodes }: { name: string; nodes: Target[] }, parent: MessagePort) {
-  const { attack }: { attack: Attack } = await import(new URL(`kinds/${name}.mjs`, import.meta.url).href);
+  const { attack }: { attack: Attack } = await import(new URL(`kinds/${name}.ts`, import.meta.url).href);
   const leader = nodes.find(({ id }) => id === plan.leader);
   if (leader === undefined) throw new Error(`no node ${plan.leader}`);
   const cluster = { nodes, endpoints: `quorate://${nodes.map(({ client }) => client).join(',')}` };

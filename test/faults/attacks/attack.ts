@@ -13,6 +13,7 @@ import { connect } from 'quorate-kv';
 
 import { Cluster } from '../../support/harness/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { nodeArgs } from '../../support/node-args.ts';
 
 /**
  * A node's
@@ -121,11 +122,11 @@ export function missesOf(
 /** The names of all attacks. */
 export async function attackNames() {
   const files = await readdir(ATTACKS);
-  return files.filter((file) => file.endsWith('.mjs')).map((file) => path.basename(file, '.mjs'));
+  return files.filter((file) => file.endsWith('.ts')).map((file) => path.basename(file, '.ts'));
 }
 
 export async function attackNamed(name: string): Promise<Attack> {
-  const { attack } = await import(pathToFileURL(path.join(ATTACKS, `${name}.mjs`)).href);
+  const { attack } = await import(pathToFileURL(path.join(ATTACKS, `${name}.ts`)).href);
   return attack;
 }
 
@@ -138,7 +139,7 @@ export async function runAttack(
   const attack = await attackNamed(name);
   return await measure(attack, { size, tls: false }, (cluster, leader) => {
     const target = { cluster, leader, size: { ...attack[size], ...change }, localAddress: ATTACKER_ADDRESS };
-    return [ATTACKER, path.join(ATTACKS, `${name}.mjs`), JSON.stringify(target)];
+    return nodeArgs(ATTACKER, path.join(ATTACKS, `${name}.ts`), JSON.stringify(target));
   });
 }
 
@@ -146,7 +147,7 @@ export async function runAttack(
 export async function runAnonymously(names: readonly string[], size: 'full' | 'small'): Promise<Outcome> {
   return await measure({}, { size, tls: true }, ({ nodes }, { id: leader }) => {
     const plan = { names, size, eachMs: ANONYMOUS_MS[size], nodes, leader, localAddress: ATTACKER_ADDRESS };
-    return [ANONYMOUS_ATTACKER, JSON.stringify(plan)];
+    return nodeArgs(ANONYMOUS_ATTACKER, JSON.stringify(plan));
   });
 }
 

@@ -13,12 +13,14 @@ export interface CommandOptions {
 }
 
 export class CommandFailed extends Error {
+  /** The program's standard error. */
+  readonly stderr: string;
+
   constructor(line: string, code: number | null, stderr: string) {
     super(
       `${line}: ${code === null ? 'could not run' : `exit code ${code}`}\n${stderr.trim().slice(-2_000)}`,
     );
     this.name = 'CommandFailed';
-    /** The program's standard error. */
     this.stderr = stderr;
   }
 }

@@ -50,12 +50,21 @@ async function build(name: string, base: string, files: readonly string[], env: 
   }
 }
 
+/** The flags of an entry of the lockfile. */
+interface LockedPackage {
+  readonly dev?: boolean;
+  readonly devOptional?: boolean;
+  readonly optional?: boolean;
+}
+
 /**
  * The directories of the packages that `npm ci --omit=dev` would install. The lock file tells which are
  * needed.
  */
 function productionPackages(): readonly string[] {
-  const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'));
+  const lock: { readonly packages: Readonly<Record<string, LockedPackage>> } = JSON.parse(
+    readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'),
+  );
   const found: string[] = [];
   for (const [dir, each] of Object.entries(lock.packages)) {
     if (dir === '' || each.dev === true || each.devOptional === true) continue;

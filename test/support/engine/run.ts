@@ -6,6 +6,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { nodeArgs } from '../node-args.ts';
 import { withEngine } from './engine.ts';
 import { EngineMissing } from './missing.ts';
 
@@ -20,7 +21,7 @@ async function main() {
     process.stderr.write('usage: node test/support/engine/run.ts COMMAND ARG…\n');
     return 2;
   }
-  const { status } = spawnSync(process.execPath, [BUILD], { stdio: 'inherit' });
+  const { status } = spawnSync(process.execPath, nodeArgs(BUILD), { stdio: 'inherit' });
   if (status !== 0) return status ?? 1;
   try {
     return await withEngine((env) => execute(command, env));

@@ -1,5 +1,6 @@
 /** What a `Cluster` needs from its back end. This file has only types, so Node never loads it. */
 
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import type {
   Capabilities,
   FaultNode,
@@ -10,7 +11,6 @@ import type {
 } from '../faults/faultable-cluster.ts';
 import type { Machine } from '../faults/machine.ts';
 import type { Reachability } from './shapes.ts';
-import type { Status } from './status.ts';
 
 export type { FaultNode, Link, Machine };
 
@@ -22,7 +22,7 @@ export interface Backend {
   /** Null if only the processes themselves can fail. */
   readonly faults: Faults | null;
   host(node: FaultNode): Host;
-  status(node: FaultNode): Promise<Status>;
+  status(node: FaultNode): Promise<NodeStatus>;
   /**
    * Bootstraps the cluster while its nodes start for the first time. Missing if the nodes' runners do that.
    */

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
+import { nodeArgs } from '../node-args.ts';
+
 const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
 
 /**
@@ -8,7 +10,7 @@ const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
  * separate process does the work (reaper.ts).
  */
 export class Leftovers {
-  #reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'ignore', 'inherit'] });
+  #reaper = spawn(process.execPath, nodeArgs(REAPER), { stdio: ['pipe', 'ignore', 'inherit'] });
 
   constructor() {
     // A write fails if the reaper has already finished.

@@ -12,6 +12,7 @@ import { connect } from 'quorate-kv';
 import type { Cluster } from '../harness/cluster.ts';
 import { Leftovers } from '../harness/leftovers.ts';
 import { waitFor } from '../harness/wait-for.ts';
+import { nodeArgs } from '../node-args.ts';
 
 export type Leader = { readonly token: number; readonly program: Program };
 
@@ -110,7 +111,7 @@ export class ElectionTrial {
 
   #launch() {
     const { candidates, ttlMs } = this.#plan;
-    const args = [PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`];
+    const args = nodeArgs(PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`);
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     this.#leftovers.addProcess(child.pid);
     child.once('exit', () => this.#leftovers.removeProcess(child.pid));

@@ -2,9 +2,9 @@ import { on } from 'node:events';
 import { connect } from 'quorate-kv';
 import type { WebSocket } from 'ws';
 
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { TxnOperation, TxnStep } from '../../../../src/ops/index.ts';
 import type { Attack } from '../attack.ts';
-import type { Operation } from '../many-writes.ts';
 import { frameOf } from '../many-writes.ts';
 import { connectRaw } from '../raw-client.ts';
 
