@@ -69,15 +69,11 @@ try {
   await store.dispose();
 }
 
-/**
- * Asks CoreDNS until its answer is the expected one.
- * @param {string} event
- * @param {(answer: string) => boolean} isExpected
- */
-async function expectAnswer(event, isExpected) {
+/** Asks CoreDNS until its answer is the expected one. */
+async function expectAnswer(event: string, isExpected: (answer: string) => boolean) {
   const begunAt = performance.now();
   const answer = await waitFor(`the answer after "${event}"`, async () => {
-    const addresses = await resolver.resolve4(NAME).catch((/** @type {NodeJS.ErrnoException} */ error) => {
+    const addresses = await resolver.resolve4(NAME).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOTFOUND') return [NO_ADDRESS];
       throw error;
     });
@@ -89,13 +85,11 @@ async function expectAnswer(event, isExpected) {
   return answer;
 }
 
-/** @param {string} answer */
-function isCandidate(answer) {
+function isCandidate(answer: string) {
   return ADDRESSES.includes(answer);
 }
 
-/** @param {string} address */
-function candidateAt(address) {
+function candidateAt(address: string) {
   const found = candidates.find(({ id }) => id === address);
   if (found === undefined) throw new Error(`no candidate has ${address}`);
   return found;

@@ -4,8 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { freeAddresses } from '../../test/support/harness/free-ports.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
-import { Programs } from './programs.mjs';
-import { Server } from './server.mjs';
+import { Programs } from './programs.ts';
+import type { Role } from './server.ts';
+import { Server } from './server.ts';
 
 const PROXY_SETTINGS = fileURLToPath(new URL('haproxy.cfg', import.meta.url));
 /** Copies of all data can be made in this time, also on a busy machine. */
@@ -13,14 +14,13 @@ const COMPLETE_TIMEOUT_MS = 120_000;
 
 /** Three nodes of Quorate, three PostgreSQL servers with Patroni, and HAProxy. */
 export class Deployment {
-  /** @readonly */ store;
-  /** @type {readonly Server[]} */ servers;
-  /** HOST:PORT that leads to the primary. @readonly */ address;
+  readonly store;
+  servers: readonly Server[];
+  /** HOST:PORT that leads to the primary. */ readonly address;
   #programs;
   #password;
 
-  /** @param {Programs} programs @param {Cluster} store @param {readonly string[]} addresses */
-  constructor(programs, store, [address = '', ...others]) {
+  constructor(programs: Programs, store: Cluster, [address = '', ...others]: readonly string[]) {
     this.#programs = programs;
     this.#password = randomBytes(16).toString('hex');
     this.store = store;
@@ -51,15 +51,14 @@ export class Deployment {
 
   /**
    * Waits until there are a primary other than the given server, a synchronous standby and another standby.
-   * @param {Server} [former]
    */
-  async complete(former) {
+  async complete(former?: Server) {
     return await waitFor(
       'a primary with two standbys',
       async () => {
         const members = await Promise.any(this.servers.map((server) => server.members()));
         const running = members.filter(({ state }) => state === 'running' || state === 'streaming');
-        const named = (/** @type {import('./server.mjs').Role} */ role) => {
+        const named = (role: Role) => {
           const name = running.find((member) => member.role === role)?.name;
           return this.servers.find((server) => server.name === name);
         };

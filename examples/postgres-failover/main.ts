@@ -1,11 +1,13 @@
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
+import type { Db } from 'quorate-kv';
 import { connect } from 'quorate-kv';
 
 import { numberOf } from '../../test/support/number-of.ts';
 import { median } from '../../test/support/trials/figures.ts';
-import { Deployment } from './deployment.mjs';
-import { Writer } from './writer.mjs';
+import { Deployment } from './deployment.ts';
+import type { Server } from './server.ts';
+import { Writer } from './writer.ts';
 
 /** Patroni keeps the name of the primary here, with a lease. */
 const PRIMARY_KEY = '/service/demo/leader';
@@ -41,8 +43,7 @@ async function run() {
   await writer.commit();
   console.log(`${primary.name} is the primary, and each commit also waits for ${standby.name}`);
 
-  /** @type {number[]} */
-  const outages = [];
+  const outages: number[] = [];
   let lost = 0;
   while (outages.length < rounds) {
     if (options['kill-store-leader']) await killStoreLeader(writer);
@@ -61,16 +62,13 @@ async function run() {
   if (lost > 0) process.exitCode = 1;
 }
 
-/**
- * Returns the milliseconds until a client can commit again.
- * @param {import('quorate-kv').Db} db @param {Writer} writer @param {import('./server.mjs').Server} primary
- */
-async function failOver(db, writer, primary) {
+/** Returns the milliseconds until a client can commit again. */
+async function failOver(db: Db, writer: Writer, primary: Server) {
   await writer.more(ROWS_BEFORE);
   const changes = db.watch(PRIMARY_KEY);
   await changes.started();
   const killedAt = performance.now();
-  const say = (/** @type {string} */ fact, at = performance.now()) =>
+  const say = (fact: string, at = performance.now()) =>
     console.log(`${seconds(at - killedAt).padStart(7)}  ${fact}`);
   primary.crash();
   say(`${primary.name} and its Patroni are killed after ${writer.rows.length} committed rows`);
@@ -86,8 +84,8 @@ async function failOver(db, writer, primary) {
   return committedAt - killedAt;
 }
 
-/** Kills Quorate's leader and starts it again. PostgreSQL must not notice. @param {Writer} writer */
-async function killStoreLeader(writer) {
+/** Kills Quorate's leader and starts it again. PostgreSQL must not notice. */
+async function killStoreLeader(writer: Writer) {
   const killedAt = performance.now();
   const leader = await deployment.store.leader();
   await leader.kill9();
@@ -99,21 +97,20 @@ async function killStoreLeader(writer) {
   );
 }
 
-/** Returns how many rows are missing whose commit was confirmed. @param {Writer} writer */
-async function lostRows(writer) {
+/** Returns how many rows are missing whose commit was confirmed. */
+async function lostRows(writer: Writer) {
   const committed = writer.rows.map((row) => row.id);
   const found = new Set((await query('SELECT id FROM payments')).split('\n').map(Number));
   return committed.filter((id) => !found.has(id)).length;
 }
 
-/** @param {string} sql @returns {Promise<string>} a line for each row */
-async function query(sql) {
+/** @returns a line for each row */
+async function query(sql: string): Promise<string> {
   const psql = deployment.psql();
   psql.stdin.end(sql);
   return await text(psql.stdout);
 }
 
-/** @param {number} ms */
-function seconds(ms) {
+function seconds(ms: number) {
   return `${(ms / 1_000).toFixed(1)} s`;
 }

@@ -18,14 +18,13 @@ const MAX_PRINTED = 3_000;
  * Runs Debian's programs in a temporary directory. They end with this process, and the directory is removed.
  */
 export class Programs {
-  /** @readonly */ dir;
+  readonly dir;
   #user;
   #leftovers = new Leftovers();
-  /** The last error output of each program. @type {Map<string, string>} */
-  #printed = new Map();
+  /** The last error output of each program. */
+  #printed: Map<string, string> = new Map();
 
-  /** @param {string} dir @param {{ uid?: number, gid?: number }} user */
-  constructor(dir, user) {
+  constructor(dir: string, user: { uid?: number; gid?: number }) {
     this.dir = dir;
     this.#user = user;
     this.#leftovers.addDirectory(dir);
@@ -40,8 +39,7 @@ export class Programs {
     return new Programs(dir, user);
   }
 
-  /** @param {string} name @param {readonly string[]} args @param {Readonly<Record<string, string>>} env */
-  start(name, args, env) {
+  start(name: string, args: readonly string[], env: Readonly<Record<string, string>>) {
     const child = spawn(findProgram(name) ?? name, args, {
       ...this.#user,
       cwd: this.dir,

@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, realpathSync } from 'node:fs';
 import { get } from 'node:http';
@@ -6,35 +7,49 @@ import { text as readText } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
 import { findProgram } from '../../test/support/engine/system-packages.ts';
+import type { Programs } from './programs.ts';
+
+export type Role = 'leader' | 'sync_standby' | 'replica';
+
+/** A server's state as Patroni reports it */
+export interface Member {
+  name: string;
+  role: Role;
+  state: string;
+  /** Increases with each promotion */
+  timeline: number;
+}
 
 const SETTINGS = fileURLToPath(new URL('patroni.yml', import.meta.url));
 
-/**
- * @typedef {'leader' | 'sync_standby' | 'replica'} Role
- * @typedef {object} Member a server's state as Patroni reports it
- * @property {string} name
- * @property {Role} role
- * @property {string} state
- * @property {number} timeline increases with each promotion
- */
-
 /** A PostgreSQL server and its Patroni, which together stand for one machine. */
 export class Server {
-  /** @readonly */ name;
-  /** HOST:PORT of PostgreSQL @readonly */ address;
-  /** HOST:PORT of Patroni @readonly */ api;
+  readonly name;
+  /** HOST:PORT of PostgreSQL */ readonly address;
+  /** HOST:PORT of Patroni */ readonly api;
   #programs;
   #env;
   #data;
-  /** @type {import('node:child_process').ChildProcess | null} */
-  #patroni = null;
+  #patroni: ChildProcess | null = null;
 
-  /**
-   * @param {{ name: string, address: string, api: string, stores: readonly string[], password: string,
-   *   storeLogin?: { user: string, password: string } }} plan
-   * @param {import('./programs.mjs').Programs} programs
-   */
-  constructor({ name, address, api, stores, password, storeLogin }, programs) {
+  constructor(
+    {
+      name,
+      address,
+      api,
+      stores,
+      password,
+      storeLogin,
+    }: {
+      name: string;
+      address: string;
+      api: string;
+      stores: readonly string[];
+      password: string;
+      storeLogin?: { user: string; password: string };
+    },
+    programs: Programs,
+  ) {
     this.name = name;
     this.address = address;
     this.api = api;
@@ -93,8 +108,8 @@ export class Server {
     if (postgres !== null) process.kill(postgres, 'SIGQUIT');
   }
 
-  /** All servers, as this Patroni sees them. @returns {Promise<readonly Member[]>} */
-  async members() {
+  /** All servers, as this Patroni sees them. */
+  async members(): Promise<readonly Member[]> {
     // Unlike `fetch`, this never uses a proxy from the environment.
     const [response] = await once(get(`http://${this.api}/cluster`, { agent: false }), 'response');
     return JSON.parse(await readText(response)).members;

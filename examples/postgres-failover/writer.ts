@@ -1,46 +1,42 @@
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
+
+export type Row = { id: number; begunAt: number; committedAt: number };
 
 const PAUSE_MS = 10;
 const INSERT = 'INSERT INTO payments DEFAULT VALUES RETURNING id;\n';
 /** Patroni waits for the end of a lease of 20 s before it promotes a standby. */
 const COMMIT_TIMEOUT_MS = 120_000;
 
-/** @typedef {{ id: number, begunAt: number, committedAt: number }} Row */
-
 /** A client that commits one row after the other, and connects again when its connection breaks. */
 export class Writer {
-  /** The rows whose commit PostgreSQL has confirmed. The newest is last. @type {Row[]} */
-  rows = [];
+  /** The rows whose commit PostgreSQL has confirmed. The newest is last. */
+  rows: Row[] = [];
   #psql;
   #stopped = false;
 
-  /**
-   * @param {() => import('node:child_process').ChildProcessWithoutNullStreams} psql connects to the database
-   */
-  constructor(psql) {
+  /** @param psql connects to the database */
+  constructor(psql: () => ChildProcessWithoutNullStreams) {
     this.#psql = psql;
     void this.#write();
   }
 
-  /**
-   * Waits for the first row that was sent after this time, which is now unless given.
-   * @returns {Promise<Row>}
-   */
-  async commit(since = performance.now()) {
+  /** Waits for the first row that was sent after this time, which is now unless given. */
+  async commit(since = performance.now()): Promise<Row> {
     return await waitFor('a commit', () => this.rows.find((row) => row.begunAt > since), COMMIT_TIMEOUT_MS);
   }
 
-  /** Waits until this many more rows are committed. @param {number} count */
-  async more(count) {
+  /** Waits until this many more rows are committed. */
+  async more(count: number) {
     const wanted = this.rows.length + count;
     await waitFor('more commits', () => (this.rows.length < wanted ? undefined : true), COMMIT_TIMEOUT_MS);
   }
 
-  /** The longest time between two commits since then, in milliseconds. @param {number} since */
-  longestPause(since) {
+  /** The longest time between two commits since then, in milliseconds. */
+  longestPause(since: number) {
     const times = this.rows.map((row) => row.committedAt).filter((at) => at > since);
     return Math.max(...times.map((at, index) => at - (times[index - 1] ?? since)));
   }

@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -14,19 +15,16 @@ const NAMESPACES = ['--net', '--uts', '--pid', '--mount-proc', '--kill-child', '
  * A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge.
  */
 export class Host {
-  /** @readonly */ name;
+  readonly name;
   #options;
-  /** @type {import('node:child_process').ChildProcess | null} */
-  #child = null;
+  #child: ChildProcess | null = null;
   /** Each start uses a new cable, because the kernel removes the last one in the background. */
   #starts = 0;
 
-  /**
-   * @param {string} name
-   * @param {{ address: string, script: string, env: Record<string, string>, onLine: (line: string) => void }}
-   *   options
-   */
-  constructor(name, options) {
+  constructor(
+    name: string,
+    options: { address: string; script: string; env: Record<string, string>; onLine: (line: string) => void },
+  ) {
     this.name = name;
     this.#options = options;
   }
@@ -63,25 +61,20 @@ export class Host {
     this.#child = null;
   }
 
-  /** @param {'up' | 'down'} state */
-  setCable(state) {
+  setCable(state: 'up' | 'down') {
     ip(`link set ${this.#cable} ${state}`);
   }
 
-  /**
-   * Asks the kernel, so the result is correct for a host that is isolated or frozen, too.
-   * @param {string} address
-   */
-  has(address) {
+  /** Asks the kernel, so the result is correct for a host that is isolated or frozen, too. */
+  has(address: string) {
     return this.#child !== null && readProc(`${this.#child.pid}/net/fib_trie`).includes(`|-- ${address}\n`);
   }
 
   /**
    * Signals the programs of this host.
-   * @param {NodeJS.Signals} signal
-   * @param {string} [argument] only those that have it
+   * @param argument only those that have it
    */
-  signal(signal, argument) {
+  signal(signal: NodeJS.Signals, argument?: string) {
     const [shell] = childrenOf(this.#child?.pid);
     for (const pid of descendantsOf(shell)) {
       if (argument !== undefined && !readProc(`${pid}/cmdline`).split('\0').includes(argument)) continue;
@@ -94,23 +87,20 @@ export class Host {
   }
 }
 
-/** @param {string} words */
-export function ip(words) {
+export function ip(words: string) {
   execFileSync('ip', words.split(' '));
 }
 
-/** @param {number | undefined} pid @returns {readonly number[]} */
-function descendantsOf(pid) {
+function descendantsOf(pid: number | undefined): readonly number[] {
   return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
 }
 
-/** @param {number | undefined} pid */
-function childrenOf(pid) {
+function childrenOf(pid: number | undefined) {
   return readProc(`${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 }
 
-/** Returns no text if the process has ended. @param {string} file */
-function readProc(file) {
+/** Returns no text if the process has ended. */
+function readProc(file: string) {
   try {
     return readFileSync(`/proc/${file}`, 'utf8');
   } catch {

@@ -20,7 +20,7 @@ import {
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { MAIN } from '../../test/support/harness/local-node.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
-import { BRIDGE, Host, ip } from './host.mjs';
+import { BRIDGE, Host, ip } from './host.ts';
 
 const SUBNET = '198.18.0';
 /** The address of this process: the store, the power switch and the client. */
@@ -31,8 +31,7 @@ const SERVICE = `require('http').createServer((_, response) => response.end(requ
 const OVERLAP = 'runs beside the command of another host';
 const PATIENCE_MS = 60_000;
 
-/** @type {Readonly<Record<string, { what: string, begin: (host: Host) => void }>>} */
-const FAULTS = {
+const FAULTS: Readonly<Record<string, { what: string; begin: (host: Host) => void }>> = {
   stop: { what: 'is stopped in order', begin: (host) => host.signal('SIGTERM', 'elect') },
   cut: { what: 'loses its network', begin: (host) => host.setCable('down') },
   pause: { what: 'has its quorate process paused', begin: (host) => host.signal('SIGSTOP', 'elect') },
@@ -145,8 +144,7 @@ function bootScript() {
     while :; do quorate elect web --ttl 3s -- sh -c '${command}'; sleep 1; done &`;
 }
 
-/** @param {string} name */
-async function powerOff(name) {
+async function powerOff(name: string) {
   await hosts.find((host) => host.name === name)?.powerOff();
 }
 
@@ -154,11 +152,8 @@ function holders() {
   return hosts.filter((host) => host.has(VIRTUAL_IP));
 }
 
-/**
- * Waits until a client gets a response at the address from another host than `failed`.
- * @param {Host} [failed]
- */
-async function nextHolder(failed) {
+/** Waits until a client gets a response at the address from another host than `failed`. */
+async function nextHolder(failed?: Host) {
   const ask = async () => {
     const options = { agent: false, signal: AbortSignal.timeout(500) };
     const [response] = await once(get(`http://${VIRTUAL_IP}/`, options), 'response');
@@ -168,13 +163,11 @@ async function nextHolder(failed) {
   return await waitFor(`a response at ${VIRTUAL_IP}`, ask, PATIENCE_MS);
 }
 
-/** @param {string} line */
-function tell(line) {
+function tell(line: string) {
   console.log(`${((performance.now() - begunAt) / 1_000).toFixed(1).padStart(5)} s  ${line}`);
 }
 
-/** @param {string} message @returns {never} */
-function reject(message) {
+function reject(message: string): never {
   console.error(message);
   process.exit(2);
 }

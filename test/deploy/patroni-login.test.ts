@@ -6,8 +6,8 @@
  */
 import { expect, test } from 'vitest';
 
-import { Programs } from '../../examples/postgres-failover/programs.mjs';
-import { Server } from '../../examples/postgres-failover/server.mjs';
+import { Programs } from '../../examples/postgres-failover/programs.ts';
+import { Server } from '../../examples/postgres-failover/server.ts';
 import { etcdctl } from '../etcd/support/etcdctl.ts';
 import { startCluster } from '../support/cluster.ts';
 import { freeAddresses } from '../support/harness/free-ports.ts';

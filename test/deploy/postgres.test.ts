@@ -12,7 +12,7 @@ import { expect, test } from 'vitest';
 import { RunningCommand } from '../process/cli/cli-process.ts';
 import { waitFor } from '../support/harness/wait-for.ts';
 
-const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
+const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.ts', import.meta.url));
 
 /** A directory for temporary files that PostgreSQL's user can reach, too. */
 async function ownTemporaryDirectory(): Promise<string> {

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { RunningCommand } from '../process/cli/cli-process.ts';
 
-const EXAMPLE = fileURLToPath(new URL('../../examples/virtual-ip/main.mjs', import.meta.url));
+const EXAMPLE = fileURLToPath(new URL('../../examples/virtual-ip/main.ts', import.meta.url));
 
 test('a virtual IP follows the leader, which switches off a predecessor that may still have it', async () => {
   await using example = new RunningCommand([], {}, EXAMPLE);
