@@ -1,4 +1,4 @@
-import type { Cluster, LocalNode, Status } from './cluster.ts';
+import type { Cluster, LocalNode, NodeStatus } from './cluster.ts';
 import { waitFor } from './harness/wait-for.ts';
 
 /**
@@ -9,7 +9,7 @@ import { waitFor } from './harness/wait-for.ts';
 export async function caughtUp(
   cluster: Cluster,
   nodes: readonly LocalNode[] = cluster.nodes,
-): Promise<readonly Status[]> {
+): Promise<readonly NodeStatus[]> {
   return await waitFor('all nodes at the same applied index', async () => {
     const statuses = await Promise.all(nodes.map((node) => node.status()));
     const commit = Math.max(...statuses.map((status) => status.commitIndex));
@@ -20,7 +20,7 @@ export async function caughtUp(
 }
 
 /** One line per node, for the message of a failed comparison. */
-export function stateOf(status: Status): string {
+export function stateOf(status: NodeStatus): string {
   const { digest, revision, keyCount } = status;
   return `digest ${digest}, revision ${revision}, ${keyCount} keys`;
 }

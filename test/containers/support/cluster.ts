@@ -7,7 +7,7 @@ import path from 'node:path';
 
 import { Deployment } from '../../../src/testing/containers/deployment.ts';
 import type { Pod } from '../../../src/testing/containers/pod.ts';
-import { clusterOfTest, type Status } from '../../support/cluster.ts';
+import { clusterOfTest, type NodeStatus } from '../../support/cluster.ts';
 import { nodeImage } from '../../support/engine/provided.ts';
 import { type FaultNode, SUPPORTED, unsupported } from '../../support/faults/faultable-cluster.ts';
 import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
@@ -95,7 +95,7 @@ export class Containers implements Backend {
     return found;
   }
 
-  async status(node: FaultNode): Promise<Status> {
+  async status(node: FaultNode): Promise<NodeStatus> {
     return await readStatus(node, STATUS_UNDER_FAULTS_TIMEOUT_MS);
   }
 

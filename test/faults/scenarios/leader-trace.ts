@@ -1,5 +1,5 @@
 /** Records the leader of each term by polling the nodes' `/v1/status`. */
-import type { Status } from '../../support/cluster.ts';
+import type { NodeStatus } from '../../support/cluster.ts';
 import type { FaultableCluster, FaultNode } from '../../support/faults/faultable-cluster.ts';
 
 const POLL_MS = 50;
@@ -7,7 +7,7 @@ const POLL_MS = 50;
 export interface LeaderObservation {
   readonly atMs: number;
   readonly node: string;
-  readonly status: Pick<Status, 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'uptimeMs'>;
+  readonly status: Pick<NodeStatus, 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'uptimeMs'>;
 }
 
 export class LeaderTrace {

@@ -1,6 +1,6 @@
 /** Runs one scenario on a new cluster and checks the outcome. */
 
-import type { Status } from '../../support/cluster.ts';
+import type { NodeStatus } from '../../support/cluster.ts';
 import type { FaultableCluster } from '../../support/faults/faultable-cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { keepEvidence } from './evidence.ts';
@@ -127,7 +127,7 @@ async function verifyFinalState(
 }
 
 /** Does not wait for equal digests, because nodes that differ at the same index never become equal again. */
-async function waitForCatchUp(cluster: FaultableCluster): Promise<readonly Status[]> {
+async function waitForCatchUp(cluster: FaultableCluster): Promise<readonly NodeStatus[]> {
   return await waitFor(
     'all nodes at the same applied index, with a leader',
     async () => {
@@ -142,7 +142,7 @@ async function waitForCatchUp(cluster: FaultableCluster): Promise<readonly Statu
   );
 }
 
-function stateOf({ id, appliedIndex, revision, digest }: Status): string {
+function stateOf({ id, appliedIndex, revision, digest }: NodeStatus): string {
   return `${id} at ${appliedIndex}: revision ${revision}, ${digest}`;
 }
 

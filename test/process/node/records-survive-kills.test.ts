@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { caughtUp, stateOf } from '../../support/agreement.ts';
-import { type Cluster, type Database, type Status, startCluster } from '../../support/cluster.ts';
+import { type Cluster, type Database, type NodeStatus, startCluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import type { Milestone } from '../../support/milestones.ts';
@@ -107,7 +107,7 @@ async function verify(
  * Waits until all nodes have caught up, checks that their cluster ids and states are equal, and returns the
  * status of one.
  */
-async function commonState(cluster: Cluster): Promise<Status> {
+async function commonState(cluster: Cluster): Promise<NodeStatus> {
   const statuses = await caughtUp(cluster);
   expect(new Set(statuses.map(({ clusterId }) => clusterId)).size).toBe(1);
   const states = statuses.map(stateOf);

@@ -14,7 +14,7 @@
  * links are combined. Faults of links never close a connection, as a broken switch does not either. Only
  * `cut` does.
  */
-import type { Database, Status } from '../cluster.ts';
+import type { Database, NodeStatus } from '../cluster.ts';
 
 export interface FaultableCluster extends AsyncDisposable {
   readonly nodes: readonly FaultNode[];
@@ -23,7 +23,7 @@ export interface FaultableCluster extends AsyncDisposable {
 
   /** Waits for a leader, and returns the one with the highest term that any reachable node knows. */
   leader(): Promise<FaultNode>;
-  status(node: FaultNode): Promise<Status>;
+  status(node: FaultNode): Promise<NodeStatus>;
   /** Returns an SDK client that is closed with the cluster. */
   connect(options?: ClusterConnectOptions): Promise<Database>;
 
