@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { importsOf, reachedFrom } from './imports.ts';
-import { codeFiles, type SourceFile } from './repository.ts';
+import { codeFiles, isSimulatorCode, type SourceFile } from './repository.ts';
 
 /**
  * Returns the imports between directories that are part of a cycle. An import counts at the level where the
@@ -13,7 +13,7 @@ import { codeFiles, type SourceFile } from './repository.ts';
 function directoryCycles(files: readonly SourceFile[]): readonly string[] {
   const uses = new Map<string, Set<string>>();
   for (const file of files) {
-    for (const { target } of importsOf(file)) {
+    for (const { target } of importsOf(file).filter(({ isPackage }) => !isPackage)) {
       const own = directoriesOf(file.path);
       const other = directoriesOf(target);
       const depth = own.findIndex((dir, at) => dir !== other[at]) + 1;
@@ -35,6 +35,10 @@ function directoriesOf(file: string): readonly string[] {
 
 test('no directory of src is in a cycle, at any level', () => {
   expect(directoryCycles(codeFiles('src'))).toEqual([]);
+});
+
+test('no directory of the simulator is in a cycle, at any level', () => {
+  expect(directoryCycles(codeFiles('test').filter((file) => isSimulatorCode(file.path)))).toEqual([]);
 });
 
 test('a cycle is found through unrelated subdirectories and every kind of import', () => {

@@ -16,6 +16,8 @@ const TEXT_EXTENSIONS = new Set(
   '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );
 const TEXT_NAMES = /^(?:Dockerfile.*|\.npmrc|\.gitignore|run)$/u;
+const SIMULATOR_TESTS =
+  /^test\/simulator\/(?:histories\/|mutants\/|mutation\/|regressions\.ts$|.*\.test\.ts$)/u;
 
 /** All text files in `dir` and its subdirectories, sorted by path. */
 export function textFiles(dir = ''): readonly SourceFile[] {
@@ -27,6 +29,11 @@ export function textFiles(dir = ''): readonly SourceFile[] {
 /** All TypeScript and JavaScript files in `dir` and its subdirectories. */
 export function codeFiles(dir = ''): readonly SourceFile[] {
   return textFiles(dir).filter((file) => /\.(?:tsx?|mjs|js)$/u.test(file.path));
+}
+
+/** Whether the file is part of the simulator itself, as opposed to its tests and their tools. */
+export function isSimulatorCode(name: string): boolean {
+  return name.startsWith('test/simulator/') && !SIMULATOR_TESTS.test(name);
 }
 
 /** The paths of all files in `dir` and its subdirectories. */

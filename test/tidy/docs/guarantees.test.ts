@@ -6,7 +6,7 @@ import { checkGuarantees, evidenceTable, findCitations } from './guarantees.ts';
 
 const BEHAVIOR = readText('docs/operate/node-behavior.md');
 const CLAIMS = `${readText('docs/reference/guarantees.md')}\n${BEHAVIOR.slice(BEHAVIOR.indexOf('## Host environment'))}`;
-const CITATIONS = findCitations([...codeFiles('test/simulator'), ...codeFiles('test')]);
+const CITATIONS = findCitations(codeFiles('test'));
 
 test('every guarantee has a unique ID that a test or invariant cites', () => {
   expect(checkGuarantees(CLAIMS, CITATIONS)).toEqual([]);

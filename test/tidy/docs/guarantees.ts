@@ -1,5 +1,5 @@
 /** Matches guarantee IDs in the documentation with the tests and simulator invariants that cite them. */
-import type { SourceFile } from '../repository.ts';
+import { isSimulatorCode, type SourceFile } from '../repository.ts';
 
 /** One ID in a `Guarantees:` comment. */
 export interface Citation {
@@ -25,7 +25,7 @@ export function findCitations(files: readonly SourceFile[]): readonly Citation[]
 }
 
 function targetOf({ path, text }: SourceFile, line: string): Citation['target'] {
-  if (path.startsWith('test/')) return TEST.test(line) ? 'test' : 'other';
+  if (!isSimulatorCode(path)) return TEST.test(line) ? 'test' : 'other';
   return text.includes('InvariantViolation') && /['"`]/u.test(line) ? 'invariant' : 'other';
 }
 
