@@ -6,9 +6,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 
-import { plainExports } from './test/support/plain-exports.ts';
 import { Reporter } from './test/support/suite/reporter.ts';
-import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.ts';
+import { directoryOf, FIRST_GROUP_WITH_BUILD, TIERS, type Tier } from './test/support/suite/tiers.ts';
 
 // Workers inherit the environment, and their `fetch` must reach local nodes without a proxy.
 delete process.env['NODE_USE_ENV_PROXY'];
@@ -51,7 +50,9 @@ function isWanted({ name, campaign }: Tier): boolean {
 /** Returns the project of a tier. A shared tier has a second project, for its isolated files. */
 function projectsOf(tier: Tier) {
   const { name, needs = [] } = tier;
-  const nested = TIERS.filter(({ parent }) => parent === name).map((each) => `${directoryOf(each)}/**`);
+  const nested = TIERS.map(directoryOf)
+    .filter((dir) => dir.startsWith(`${directoryOf(tier)}/`))
+    .map((dir) => `${dir}/**`);
   const joined = SHORT ? tier.shortGroup : undefined;
   const test = {
     name,
@@ -72,14 +73,14 @@ function projectsOf(tier: Tier) {
     experimental: MODULE_CACHE,
     sequence: { groupOrder: joined ?? tier.group },
     env: WITHOUT_EXTRA_CAS.includes(name) ? { NODE_EXTRA_CA_CERTS: '' } : {},
-    globalSetup: tier.setup ?? (tier.group === 0 ? [] : './test/support/suite/build-setup.ts'),
+    globalSetup: tier.group < FIRST_GROUP_WITH_BUILD ? [] : './test/support/suite/build-setup.ts',
   };
   if (tier.shared === undefined) return [{ test }];
   const isolated = filesOf(tier, ISOLATED);
   const seeded = { ...test, setupFiles: './test/support/seed-fast-check.ts' };
   const shared = { isolate: false, restoreMocks: true, unstubEnvs: true, execArgv: LESS_GC };
   return [
-    { plugins: [plainExports], test: { ...seeded, ...shared, exclude: [...test.exclude, ...isolated] } },
+    { test: { ...seeded, ...shared, exclude: [...test.exclude, ...isolated] } },
     { test: { ...seeded, name: `${name}-isolated`, include: isolated } },
   ];
 }

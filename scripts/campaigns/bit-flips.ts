@@ -1,10 +1,11 @@
 /**
  * Flips every single bit in 64 KiB of a data directory on the simulated disk: log, hard state, identity,
  * watermark, snapshots and their manifests. After each flip, the real storage code opens the directory and
- * reads everything:
+ * reads everything. A full run takes some minutes:
+ * `node --import ./scripts/ts-loader.mjs scripts/campaigns/bit-flips.ts`
  *
- *   npm run build && node scripts/campaigns/bit-flips.ts            some minutes
- *   node scripts/campaigns/bit-flips.ts --every 8 --from 3          every eighth bit, beginning with the fourth
+ *   --every N   flips only every Nth bit; default 1
+ *   --from N    the first bit to flip, counted from 0; default 0
  *
  * Allowed outcomes: the data is unchanged; the directory is rejected with an error code; or the log is
  * unchanged, and a snapshot is missing or one of its chunks is rejected. Exits with 1 for any other outcome,
@@ -14,27 +15,22 @@ import { isDeepStrictEqual, parseArgs } from 'node:util';
 
 import type { Entry } from '../../src/raft/contract/entry.ts';
 import type { MemberId } from '../../src/raft/contract/types.ts';
-import type { DataDirectory, LogStore } from '../../src/storage/index.ts';
-import type { DiskImage } from '../../test/simulator/disk/index.ts';
+import { type DataDirectory, type LogStore, openDataDirectory } from '../../src/storage/index.ts';
+import { QuorateError } from '../../src/wire/errors.ts';
+import { type DiskImage, SimulatedDisk } from '../../test/simulator/disk/index.ts';
+import { Kernel } from '../../test/simulator/kernel/kernel.ts';
+import { RandomSource } from '../../test/simulator/kernel/random.ts';
 
-export type Target = {
+interface Target {
   readonly name: string;
   readonly bits: number;
   readonly flip: (image: DiskImage, bit: number) => void;
-};
+}
 
-export type Found = { readonly log: unknown; readonly snapshots: readonly string[] };
-
-const built = async <T>(name: string): Promise<T> =>
-  await import(new URL(`../../dist/${name}`, import.meta.url).href);
-const { SimulatedDisk }: typeof import('../../test/simulator/disk/index.ts') =
-  await built('sim/disk/index.js');
-const { Kernel }: typeof import('../../test/simulator/kernel/kernel.ts') =
-  await built('sim/kernel/kernel.js');
-const { RandomSource }: typeof import('../../test/simulator/kernel/random.ts') =
-  await built('sim/kernel/random.js');
-const { openDataDirectory }: typeof import('../../src/storage/index.ts') = await built('storage/index.js');
-const { QuorateError }: typeof import('../../src/wire/errors.ts') = await built('wire/errors.js');
+interface Found {
+  readonly log: unknown;
+  readonly snapshots: readonly string[];
+}
 
 const CHUNK_BYTES = 4_096;
 const ENTRY_BYTES = 1_000;
@@ -49,7 +45,7 @@ const { values } = parseArgs({
 const every = Number(values.every);
 const image = await intactImage();
 const before = await found(image);
-const outcomes: Map<string, number> = new Map();
+const outcomes = new Map<string, number>();
 const startedAt = Date.now();
 let flipped = 0;
 for (const { name, bits, flip } of targets(image)) {
@@ -184,7 +180,7 @@ async function found(copy: DiskImage): Promise<Found> {
 }
 
 async function inDirectory<T>(
-  disk: InstanceType<typeof SimulatedDisk>,
+  disk: SimulatedDisk,
   look: (directory: DataDirectory, log: LogStore) => Promise<T>,
 ): Promise<T> {
   const kernel = new Kernel();
@@ -199,7 +195,7 @@ async function inDirectory<T>(
     });
     return await look(directory, await directory.openLog(membership));
   })();
-  // Prevents an unhandled rejection. The principal gets the error from the promise itself.
+  // Prevents an unhandled rejection. The caller gets the error from the promise itself.
   opening.catch(() => {});
   await kernel.run(2_000);
   return await opening;

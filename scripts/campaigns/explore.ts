@@ -1,8 +1,9 @@
 /**
  * Runs the model checker on the real Raft core (docs/internals/simulator.md#the-model-checker):
+ * `node --import ./scripts/ts-loader.mjs scripts/campaigns/explore.ts`
  *
- *   npm run build && node scripts/campaigns/explore.ts
- *   node --max-old-space-size=6000 scripts/campaigns/explore.ts --scenario pull-joint --proposals 1 --minutes 20
+ * Larger bounds, such as `--scenario pull-joint --proposals 1 --minutes 20`, need a larger heap: pass
+ * `--max-old-space-size=6000` to Node.js.
  *
  * Runs every scenario by default. A flag named after a bound overrides it; `--minutes` and `--states` limit
  * each scenario. Exits with 1 if an invariant is violated, a coverage goal is missed, or an exploration is
@@ -10,9 +11,11 @@
  */
 import { parseArgs } from 'node:util';
 
-import type {
-  ExplorationReport as Report,
-  ExplorationScenario as Scenario,
+import {
+  type ExplorationReport,
+  type ExplorationScenario,
+  explore,
+  SCENARIOS,
 } from '../../test/simulator/explore/index.ts';
 
 const MINUTE_MS = 60_000;
@@ -42,10 +45,6 @@ const {
   ...overrides
 } = Object.fromEntries(Object.entries(flags).map(([name, text]) => [name, parseCount(name, String(text))]));
 
-const { explore, SCENARIOS }: typeof import('../../test/simulator/explore/index.ts') = await import(
-  new URL('../../dist/sim/explore/index.js', import.meta.url).href
-);
-
 const selected = SCENARIOS.filter(({ name }) => wanted === undefined || name === wanted);
 if (selected.length === 0) {
   throw new Error(`--scenario must be one of: ${SCENARIOS.map(({ name }) => name).join(', ')}`);
@@ -53,7 +52,7 @@ if (selected.length === 0) {
 for (const scenario of selected) if (!run({ ...scenario, ...overrides })) process.exitCode = 1;
 
 /** Explores a scenario, and returns whether it passed. */
-function run(scenario: Scenario) {
+function run(scenario: ExplorationScenario) {
   const startedAt = Date.now();
   say(JSON.stringify(scenario));
   const report = explore(scenario, {
@@ -85,7 +84,7 @@ function say(line: string) {
 }
 
 function print(
-  { depth, states, transitions, nodeStates, messages, replays, committing }: Report,
+  { depth, states, transitions, nodeStates, messages, replays, committing }: ExplorationReport,
   startedAt: number,
 ) {
   const seconds = (Date.now() - startedAt) / 1_000;

@@ -13,9 +13,12 @@
 import { parseArgs } from 'node:util';
 
 import { MUTANTS } from '../../test/simulator/mutants/mutants.ts';
-import type { Result } from '../../test/simulator/mutation/mutation-runner.ts';
-import { lineOf, MutationRunner, summaryOf } from '../../test/simulator/mutation/mutation-runner.ts';
-import { Build } from '../../test/support/edited-build.ts';
+import {
+  lineOf,
+  MutationRunner,
+  type Result,
+  summaryOf,
+} from '../../test/simulator/mutation/mutation-runner.ts';
 import { numberOf } from '../../test/support/number-of.ts';
 
 const { values, positionals } = parseArgs({
@@ -28,26 +31,25 @@ const { values, positionals } = parseArgs({
 });
 const budget = values.budget === undefined ? undefined : numberOf('--budget', values.budget);
 const unknown = positionals.find((start) => !MUTANTS.some(({ name }) => name.startsWith(start)));
-if (unknown !== undefined)
+if (unknown !== undefined) {
   throw new Error(`no mutant begins with "${unknown}"; test/simulator/mutants lists them`);
+}
 const mutants = MUTANTS.filter(
   ({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)),
 );
 
-const baseline = await Build.baseline();
-const runner = new MutationRunner(baseline.entry);
+const runner = new MutationRunner();
 const waiting = [...mutants];
 const results: Result[] = [];
 try {
   await Promise.all(Array.from({ length: numberOf('--jobs', values.jobs) }, work));
 } finally {
   await runner.close();
-  await baseline.dispose();
 }
 process.stdout.write(`${summaryOf(results, mutants.length)}\n`);
 process.exitCode = results.some(({ type }) => type === 'missed') ? 1 : 0;
 
-async function work() {
+async function work(): Promise<void> {
   for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
     const detector = values.detector === undefined ? mutant.detector : JSON.parse(values.detector);
     const result: Result = await runner

@@ -46,15 +46,6 @@ test('the package contains only files that are executed or read', () => {
   expect(wanted.filter((name) => !installed.files.includes(name))).toEqual([]);
 });
 
-test('the package contains no file of the simulator, and nothing that imports or bundles one', () => {
-  expect(installed.files.filter((name) => name.split('/').includes('sim'))).toEqual([]);
-  const dir = path.join(installed.dir, 'node_modules/quorate-kv');
-  // An import has a relative path, and esbuild begins the code of each input with its path from the root.
-  const simulatorPath = /(?:\.|dist)\/sim\//u;
-  const code = installed.files.filter((name) => /^dist\/.*\.[cm]?[jt]s$/u.test(name));
-  expect(code.filter((name) => simulatorPath.test(readFileSync(path.join(dir, name), 'utf8')))).toEqual([]);
-});
-
 /** A real node must not contain any code that injects faults. */
 test('the package contains no tests, mutants or failpoints', async () => {
   const named = /(?:^|[/.-])(?:tests?|fixtures?|planted|failpoints?|mock)(?:[/.-]|$)/iu;

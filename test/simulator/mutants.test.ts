@@ -1,4 +1,4 @@
-import { afterAll, expect, inject, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 
 import type { Mutant } from './mutants/mutant.ts';
 import { MUTANTS, mutantNamed } from './mutants/mutants.ts';
@@ -7,7 +7,7 @@ import { lineOf, MutationRunner, type Result, summaryOf } from './mutation/mutat
 /** `npm test` runs these. Nearly every seed finds them. */
 const QUICK = ['kv-conflict-takes-revision', 'raft-ack-before-fsync'].map(mutantNamed);
 
-const runner = new MutationRunner(inject('baselineEntry'));
+const runner = new MutationRunner();
 const results: Result[] = [];
 const lines: string[] = [];
 let testedCount = 0;

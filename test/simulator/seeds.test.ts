@@ -3,7 +3,7 @@
  * to a change; `QUORATE_SEED` adds fresh ones. All run in the same two processes, because V8 needs long to
  * compile the simulator.
  */
-import { afterAll, expect, inject, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from './index.ts';
@@ -78,7 +78,7 @@ function jobs(firstSeed: number, count: number, options: Options): readonly Job[
 }
 
 /** The processes that run no seed at the moment. Vitest runs two tests at a time. */
-const idle = [new SeedProcess(inject('baselineEntry')), new SeedProcess(inject('baselineEntry'))];
+const idle = [new SeedProcess(), new SeedProcess()];
 /** The outcomes of `HEAVY`, `FULL`, `BRIEF`, `LIGHT`, `EVERY_LEVEL` and `EDGES`. */
 const passed: Held[] = [];
 
@@ -91,7 +91,7 @@ afterAll(async () => {
  * hangs.
  */
 async function pass(...seeds: readonly Job[]): Promise<readonly Held[]> {
-  const runner = idle.pop() ?? new SeedProcess(inject('baselineEntry'));
+  const runner = idle.pop() ?? new SeedProcess();
   const outcomes: Held[] = [];
   for (const job of seeds) {
     const outcome = await runner.run(job);

@@ -2,21 +2,22 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-export type Edit = { readonly file: string; readonly find: string; readonly replace: string };
-
 /**
  * Replaces `find`, which must occur exactly once in `file`. White space in `find` matches any white space, so
- * the edit survives a change of indentation. `file` is relative to the repository.
+ * the edit survives a change of indentation.
  */
+export interface Edit {
+  /** The path from the root of the repository. */
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+}
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
-/**
- * Applies the edits in order. Throws if one does not fit.
- * @returns the new text of each changed file
- */
+/** Applies the edits in order, and returns the new text of each changed file. Throws if one does not match. */
 export function editedSources(edits: readonly Edit[]): ReadonlyMap<string, string> {
-  const sources: Map<string, string> = new Map();
+  const sources = new Map<string, string>();
   for (const { file, find, replace } of edits) {
     const parts = (sources.get(file) ?? readFileSync(path.join(ROOT, file), 'utf8')).split(patternOf(find));
     if (parts.length !== 2) {
@@ -33,6 +34,6 @@ export function editedSources(edits: readonly Edit[]): ReadonlyMap<string, strin
   return sources;
 }
 
-function patternOf(find: string) {
+function patternOf(find: string): RegExp {
   return new RegExp(find.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&').replaceAll(/\s+/gu, '\\s+'), 'u');
 }

@@ -10,7 +10,8 @@
  * Matches a script that runs this program in the foreground: `quorate …` alone, or our own `npm start` and
  * `npm run sim`.
  */
-const FOREGROUND_SCRIPT = /^(?:["']?quorate["']?|.* && exec node \S+\/quorate(?:-sim)?\.js)(?: [^&;|\n]*)?$/u;
+const FOREGROUND_SCRIPT =
+  /^(?:["']?quorate["']?|.* && exec node \S+\/quorate\.js|exec node .*\/quorate-sim\.ts)(?: [^&;|\n]*)?$/u;
 const POLL_MS = 200;
 
 export const isRunByNpm = FOREGROUND_SCRIPT.test(process.env['npm_lifecycle_script'] ?? '');

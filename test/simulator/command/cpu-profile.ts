@@ -49,7 +49,7 @@ function cpuSharesByDirectory({ nodes }: Profiler.Profile): readonly DirectoryCp
 function directoryOfFrame(url: string, functionName: string): string {
   const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;
-  const own = /\/(?:dist|src)\/((?:sim\/)?[^/]+)\//.exec(url)?.[1];
+  const own = /.*\/(?:src|test(?=\/simulator\/))\/((?:simulator\/)?[^/]+)\//.exec(url)?.[1];
   if (own !== undefined) return own;
   return functionName === '(garbage collector)' ? 'garbage collector' : 'Node.js';
 }

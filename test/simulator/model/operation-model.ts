@@ -38,7 +38,7 @@ interface OperationModel<N extends OpName> {
     context: StepContext,
   ) => OperationModelResult<N>;
   /**
-   * How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends
+   * How the clients with a mixed workload draw this operation. Empty if other code in `simulator/workload` sends
    * it.
    */
   readonly workload: N extends WriteName ? readonly WriteGenerator[] : readonly [];

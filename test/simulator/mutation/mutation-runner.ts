@@ -1,6 +1,6 @@
 /**
- * Applies a mutant and lets its detector look for it. `npm run test:mutation` and test/simulator/mutants.test.ts
- * share this code.
+ * Applies a mutant and lets its detector look for it. `npm run test:mutation` and ../mutants.test.ts share this
+ * code.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -8,23 +8,24 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { JsonTestResults } from 'vitest/reporters';
 
-import { Build } from '../../support/edited-build.ts';
 import { numberOf } from '../../support/number-of.ts';
 import { ROOT } from '../../support/source-edits.ts';
-import type { Mutant } from '../mutants/mutant.ts';
-import { editsOf } from '../mutants/mutant.ts';
-import type { Job } from './run-seeds.ts';
-import { SeedProcess, seedRange } from './run-seeds.ts';
+import { editsOf, type Mutant } from '../mutants/mutant.ts';
+import { type Job, SeedProcess, seedRange } from './run-seeds.ts';
+import { copyWithEdits } from './source-copy.ts';
 
-/** `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector. */
-export type Found = {
+interface Found {
   readonly type: 'found';
+  /** "simulator", or a test file. */
   readonly by: string;
+  /** The violated invariant, or the title of the failed test. */
   readonly what: string;
+  /** The seed that found the mutant, which was the last of `tries` seeds. */
   readonly seed: number;
   readonly tries: number;
-};
+}
 
+/** `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector. */
 export type Result = Found | { readonly type: 'missed' | 'skipped'; readonly why: string };
 
 /**
@@ -53,22 +54,16 @@ const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const CONFIG = path.join(import.meta.dirname, 'vitest.config.ts');
 
 export class MutationRunner {
-  #baselineEntry;
-  #freshSeed =
+  readonly #freshSeed =
     process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
-  /** Processes of the baseline build that run no seed at the moment. */
-  #idle: SeedProcess[] = [];
+  /** Processes without a mutant that run no seed at the moment. */
+  readonly #idle: SeedProcess[] = [];
   /** Many mutants are found by the same seed, which runs only once without a mutant. */
-  #controls: Map<string, Promise<void>> = new Map();
-
-  /** @param baselineEntry `entry` of a build without mutants */
-  constructor(baselineEntry: string) {
-    this.#baselineEntry = baselineEntry;
-  }
+  readonly #controls = new Map<string, Promise<void>>();
 
   /**
-   * Tries one seed after another until the mutant is found. Throws if a failure is not due to the mutant.
-   * @param budget the most seeds
+   * Tries one seed after another, at most `budget`, until the mutant is found. Throws if a failure is not due
+   * to the mutant.
    */
   async testMutant(mutant: Mutant, budget?: number): Promise<Result> {
     const { detector } = mutant;
@@ -79,17 +74,16 @@ export class MutationRunner {
     }
     const seeds = seedRange(this.#freshSeed ?? detector.firstSeed ?? 1, budget ?? MAX_SIMULATOR_SEEDS);
     const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...detector.simulator }));
-    const build = await Build.edited(editsOf(mutant), this.#baselineEntry);
-    const runner = new SeedProcess(build.entry, BRIEF_RUN);
+    await using copy = await copyWithEdits(editsOf(mutant));
+    const runner = new SeedProcess(copy.root, BRIEF_RUN);
     try {
       return await this.#simulate(runner, jobs, detector.invariant);
     } finally {
       await runner.close();
-      await build.dispose();
     }
   }
 
-  async close() {
+  async close(): Promise<void> {
     await Promise.all(this.#idle.splice(0).map((runner) => runner.close()));
   }
 
@@ -111,8 +105,8 @@ export class MutationRunner {
     return { type: 'missed', why: `${jobs.length} seeds from ${jobs[0]?.seed} on ${missed}` };
   }
 
-  async #passWithoutMutant(job: Job) {
-    const runner = this.#idle.pop() ?? new SeedProcess(this.#baselineEntry);
+  async #passWithoutMutant(job: Job): Promise<void> {
+    const runner = this.#idle.pop() ?? new SeedProcess();
     const outcome = await runner.run(job);
     if (outcome.type !== 'held') {
       await runner.close();
@@ -163,7 +157,7 @@ async function reportOf(mutant: Mutant | null, file: string, seed: number): Prom
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
   const env = { ...process.env, QUORATE_MUTANT: mutant?.name ?? '', QUORATE_SEED: `${seed}` };
   try {
-    const cause: Error | null = await new Promise((resolve) => {
+    const cause = await new Promise<Error | null>((resolve) => {
       execFile(process.execPath, args, { cwd: ROOT, env, timeout: MAX_TEST_FILE_MS }, resolve);
     });
     const text = await readFile(report, 'utf8').catch(() => {
@@ -175,11 +169,8 @@ async function reportOf(mutant: Mutant | null, file: string, seed: number): Prom
   }
 }
 
-/**
- * Returns one line about a run.
- * @param name of the mutant
- */
-export function lineOf(name: string, result: Result) {
+/** Returns one line about the result for the mutant `name`. */
+export function lineOf(name: string, result: Result): string {
   if (result.type !== 'found') {
     return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no detector'}: ${result.why}`;
   }
@@ -188,7 +179,7 @@ export function lineOf(name: string, result: Result) {
 }
 
 /** Returns how many of `count` mutants were found, and by what. */
-export function summaryOf(results: readonly Result[], count: number) {
+export function summaryOf(results: readonly Result[], count: number): string {
   const found = results.filter((result) => result.type === 'found');
   const simulated = found.filter(({ by }) => by === 'simulator').length;
   const skipped = results.filter(({ type }) => type === 'skipped').length;

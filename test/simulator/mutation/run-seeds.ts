@@ -1,11 +1,14 @@
 /** Runs seeds in a separate process, because a mutant can throw, leak or hang. */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 
+import { nodeArgs } from '../../support/node-args.ts';
+import { ROOT } from '../../support/source-edits.ts';
 import type { RunResult } from '../index.ts';
 
-export type Options = {
+/** The options of a seed, as in `npm run sim`. */
+export interface Options {
   readonly minutes: number;
   readonly size?: number;
   readonly load?: 'full' | 'light' | 'heavy';
@@ -14,33 +17,40 @@ export type Options = {
   readonly locks?: 'often' | 'never';
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every' | 'plain';
+  /** The kinds of faults, spelled as on the command line. */
   readonly kinds?: readonly string[];
   readonly protocols?: 'all' | 'websocket';
   readonly expiry?: 'often' | 'never';
-};
+}
 
-export type Job = Options & { readonly seed: number };
+export interface Job extends Options {
+  readonly seed: number;
+}
 
-export type Held = {
+export interface Held {
   readonly type: 'held';
   readonly seed: number;
   readonly result: RunResult;
   readonly cpuMs: number;
-};
+}
 
-export type Broken = {
+export interface Broken {
   readonly type: 'broken';
   readonly seed: number;
   readonly signature: string;
   readonly message: string;
   readonly cpuMs: number;
-};
+}
 
-export type Stuck = { readonly type: 'stuck'; readonly seed: number; readonly why: string };
+export interface Stuck {
+  readonly type: 'stuck';
+  readonly seed: number;
+  readonly why: string;
+}
 
 export type Outcome = Held | Broken | Stuck;
 
-const CHILD = path.join(import.meta.dirname, 'seeds-child.ts');
+const CHILD = 'test/simulator/mutation/seeds-child.ts';
 const MAX_HEAP_MB = 1_024;
 /**
  * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine
@@ -53,18 +63,15 @@ const MAX_SILENCE_MS = 300_000;
  * then.
  */
 export class SeedProcess {
-  #child;
-  #lines;
-  #ended;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #lines: AsyncIterator<string>;
+  readonly #ended: Promise<unknown>;
   #failureReason = '';
 
-  /**
-   * @param entry `sim/index.js` of a build
-   * @param flags of V8
-   */
-  constructor(entry: string, flags: readonly string[] = []) {
-    const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', ...flags, CHILD, entry];
-    this.#child = spawn(process.execPath, args);
+  /** Runs the sources below `root`, which is the repository or a copy with a mutant. */
+  constructor(root = ROOT, v8Flags: readonly string[] = []) {
+    const memory = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64'];
+    this.#child = spawn(process.execPath, [...memory, ...v8Flags, ...nodeArgs(path.join(root, CHILD))]);
     this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
     // A write fails if the process has ended. `run` reports that.
     this.#child.stdin.on('error', () => {});
@@ -88,7 +95,7 @@ export class SeedProcess {
     return { type: 'stuck', seed: job.seed, why: this.#failureReason };
   }
 
-  async close() {
+  async close(): Promise<void> {
     this.#child.kill();
     await this.#ended;
   }

@@ -5,7 +5,6 @@
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 
-import { plainExports } from '../../support/plain-exports.ts';
 import { editedSources, ROOT } from '../../support/source-edits.ts';
 import { editsOf } from '../mutants/mutant.ts';
 import { mutantNamed } from '../mutants/mutants.ts';
@@ -15,10 +14,7 @@ const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutan
 
 export default defineConfig({
   root: ROOT,
-  plugins: [
-    { name: 'mutant', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) },
-    plainExports,
-  ],
+  plugins: [{ name: 'mutant', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) }],
   test: {
     include: ['test/{unit,property}/**/*.test.ts'],
     setupFiles: ['test/support/seed-fast-check.ts'],

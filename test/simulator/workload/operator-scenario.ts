@@ -1,5 +1,5 @@
 /**
- * A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import,
+ * A run with a cluster of its own and an operator, in which one node at a time fails (simulator/access, import,
  * queue, transact, progress).
  */
 import { ROOT } from '../../../src/kv/access/rules.ts';

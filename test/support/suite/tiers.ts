@@ -2,35 +2,26 @@
 import type { CapabilityName } from './capabilities.ts';
 
 export interface Tier {
-  name: string;
-  /** The directory of `test/` that contains its directory, if it is a subdirectory */
-  parent?: string;
-  /** Of one test. It is generous, because it must hold on a busy machine */
-  timeoutMs: number;
-  /** Groups run one after another, in ascending order. Group 0 needs no build */
-  group: number;
-  /** Whether its files may run beside each other and beside those of its group */
-  parallel: boolean;
-  /**
-   * In `npm test`, which checks no times, its files run in parallel with this
-   * group
-   */
-  shortGroup?: number;
-  /**
-   * The capabilities that its tests
-   * may be tagged with
-   */
-  needs?: readonly CapabilityName[];
-  /** Its files share processes, so that modules are loaded and compiled once */
-  shared?: true;
-  /** A module that runs once, before the first file, instead of the build */
-  setup?: string;
-  /**
-   * It writes a report and runs as long as its script says, so no test command
-   * includes it
-   */
-  campaign?: true;
+  readonly name: string;
+  /** Its directory below `test/`, if that differs from `name`. It may lie in the directory of another tier. */
+  readonly directory?: string;
+  /** The timeout of one test. It is generous, because it must hold on a busy machine. */
+  readonly timeoutMs: number;
+  /** Groups run one after another, in ascending order. Those before `FIRST_GROUP_WITH_BUILD` run the sources. */
+  readonly group: number;
+  /** Whether its files may run beside each other and beside those of its group. */
+  readonly parallel: boolean;
+  /** The group with which its files run in parallel in `npm test`, which checks no times. */
+  readonly shortGroup?: number;
+  /** The capabilities that its tests may be tagged with. */
+  readonly needs?: readonly CapabilityName[];
+  /** Its files share processes, so that modules are loaded and compiled once. */
+  readonly shared?: true;
+  /** It writes a report and runs as long as its script says, so no test command includes it. */
+  readonly campaign?: true;
 }
+
+export const FIRST_GROUP_WITH_BUILD = 2;
 
 const SECOND = 1_000;
 
@@ -42,12 +33,12 @@ export const TIERS: readonly Tier[] = [
   { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true, needs: ['linux'] },
   { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
   { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
-  { name: 'browser', parent: 'package', timeoutMs: 30 * SECOND, group: 0, parallel: true },
-  { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
+  { name: 'browser', directory: 'package/browser', timeoutMs: 30 * SECOND, group: 0, parallel: true },
+  { name: 'sim', directory: 'simulator', timeoutMs: 900 * SECOND, group: 1, parallel: false },
   { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium', 'redis'] },
   {
     name: 'cli',
-    parent: 'process',
+    directory: 'process/cli',
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
@@ -55,7 +46,7 @@ export const TIERS: readonly Tier[] = [
   },
   {
     name: 'node',
-    parent: 'process',
+    directory: 'process/node',
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
@@ -64,7 +55,7 @@ export const TIERS: readonly Tier[] = [
   { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
   {
     name: 'upgrade',
-    parent: 'process',
+    directory: 'process/upgrade',
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
@@ -72,7 +63,7 @@ export const TIERS: readonly Tier[] = [
   },
   {
     name: 'console',
-    parent: 'process',
+    directory: 'process/console',
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
@@ -80,7 +71,7 @@ export const TIERS: readonly Tier[] = [
   },
   {
     name: 'runtimes',
-    parent: 'package',
+    directory: 'package/runtimes',
     timeoutMs: 300 * SECOND,
     group: 2,
     parallel: true,
@@ -88,7 +79,7 @@ export const TIERS: readonly Tier[] = [
   },
   {
     name: 'programs',
-    parent: 'etcd',
+    directory: 'etcd/programs',
     timeoutMs: 600 * SECOND,
     group: 3,
     parallel: false,
@@ -102,7 +93,14 @@ export const TIERS: readonly Tier[] = [
     parallel: false,
     needs: ['go', 'python', 'linux', 'cc', 'mount', 'power-cuts'],
   },
-  { name: 'audit', parent: 'faults', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
+  {
+    name: 'audit',
+    directory: 'faults/audit',
+    timeoutMs: 600 * SECOND,
+    group: 3,
+    parallel: false,
+    needs: ['linux'],
+  },
   {
     name: 'containers',
     shortGroup: 2,
@@ -134,17 +132,31 @@ export const TIERS: readonly Tier[] = [
   },
   {
     name: 'kubernetes',
-    parent: 'etcd',
+    directory: 'etcd/kubernetes',
     timeoutMs: 600 * SECOND,
     group: 6,
     parallel: false,
     needs: ['kubernetes', 'kubelets', 'helm', 'object-storage', 'prometheus'],
   },
-  { name: 'matrix', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
-  { name: 'soak', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
+  {
+    name: 'matrix',
+    directory: 'faults/matrix',
+    timeoutMs: 120 * SECOND,
+    group: 4,
+    parallel: false,
+    campaign: true,
+  },
+  {
+    name: 'soak',
+    directory: 'faults/soak',
+    timeoutMs: 120 * SECOND,
+    group: 4,
+    parallel: false,
+    campaign: true,
+  },
 ];
 
 /** Returns the directory of a tier, relative to the repository. */
-export function directoryOf({ name, parent }: Tier) {
-  return parent === undefined ? `test/${name}` : `test/${parent}/${name}`;
+export function directoryOf({ name, directory = name }: Tier): string {
+  return `test/${directory}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Lets the linearizability search use the reference model of the store (sim/model). The search sees only one
+ * Lets the linearizability search use the reference model of the store (simulator/model). The search sees only one
  * group of keys and does not rely on the order of revisions, so its states are incomplete:
  *
  * - **The store's revision** is taken from each response, and serves only as the label of a change.

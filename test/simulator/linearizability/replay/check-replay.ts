@@ -1,7 +1,7 @@
 /**
  * The replay checker: checks linearizability with the help of the committed log. The log gives the order of
  * the writes, and the revision in each response shows where that operation belongs in this order. The checker
- * replays the log on the reference model (sim/model), and reports every response that differs from the
+ * replays the log on the reference model (simulator/model), and reports every response that differs from the
  * replayed response. It takes O(n log n) time, so it can check long runs.
  *
  * The caller must pass the complete log, from the first entry until after the last operation of the history.

@@ -33,21 +33,21 @@ export type FaultSpec =
       readonly crashAfterMs: number;
       readonly isOnBothSides: boolean;
     }
-  /** Changes of the access rules. They have a run of their own after the other faults (sim/access). */
+  /** Changes of the access rules. They have a run of their own after the other faults (simulator/access). */
   | { readonly kind: 'other rules' }
-  /** An import, in a run of its own (sim/import). */
+  /** An import, in a run of its own (simulator/import). */
   | { readonly kind: 'import' }
-  /** A queue and its workers, in a run of their own (sim/swarm/queue). */
+  /** A queue and its workers, in a run of their own (simulator/swarm/queue). */
   | { readonly kind: 'queue' }
-  /** Range reads in `transact`, in a run of their own (sim/swarm/transact). */
+  /** Range reads in `transact`, in a run of their own (simulator/swarm/transact). */
   | { readonly kind: 'range transactions' }
-  /** A fleet with repeated failovers and false reconnects, in a run of its own (sim/swarm/progress). */
+  /** A fleet with repeated failovers and false reconnects, in a run of its own (simulator/swarm/progress). */
   | { readonly kind: 'fleet' }
-  /** Transactions with many range comparisons, in a run of their own (sim/swarm/progress). */
+  /** Transactions with many range comparisons, in a run of their own (simulator/swarm/progress). */
   | { readonly kind: 'expensive requests' }
-  /** Lasting faults of a minority under one leader, in a run of their own (sim/swarm/progress). */
+  /** Lasting faults of a minority under one leader, in a run of their own (simulator/swarm/progress). */
   | { readonly kind: 'faulty minority' }
-  /** Frozen and sleeping clients, in a run of their own (sim/swarm/pauses). */
+  /** Frozen and sleeping clients, in a run of their own (simulator/swarm/pauses). */
   | { readonly kind: 'paused clients' }
   /**
    * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults

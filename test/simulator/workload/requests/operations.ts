@@ -1,7 +1,7 @@
 /**
  * Generates the clients' random requests. They cover every kind of operation, on only a few keys so that
  * clients conflict. Each written value is unique within a run, so a read identifies the write that it
- * observed. The writes come from the table of operations (sim/model/operations.ts).
+ * observed. The writes come from the table of operations (simulator/model/operations.ts).
  *
  *   r0 … r3   registers: put, conditional put, get, delete
  *   n0 n1     counters: increment, get

@@ -1,4 +1,4 @@
-/** Draws random writes with the generators in the table of operations (sim/model/operations.ts). */
+/** Draws random writes with the generators in the table of operations (simulator/model/operations.ts). */
 import type { Bytes, Condition } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
