@@ -1,8 +1,9 @@
-# Five nodes for development, without TLS or logins. compose.yaml has three nodes; cluster/compose.yaml is for production.
+# Five nodes for development, without TLS or logins. At the root of a clone, run:
 #
-#   docker compose -f cluster/compose.five.yaml up --detach
-#   docker compose -f cluster/compose.five.yaml exec n1 quorate init    # only the first time
+#   docker compose -p five -f cluster/compose.five.yaml up --detach
+#   docker compose -p five -f cluster/compose.five.yaml exec n1 quorate init    # only the first time
 #
+# Without -p, these containers would replace those of cluster/compose.yaml, which have the same project name.
 # The console is at http://127.0.0.1:7400/. cluster/README.md says how programs connect.
 x-node: &node # n1 builds the image for all nodes.
   image: quorate:0.3.0
@@ -20,7 +21,7 @@ x-settings: &settings
 services:
   n1:
     <<: *node
-    build: { context: ., dockerfile: cluster/Dockerfile }
+    build: { context: .., dockerfile: cluster/Dockerfile }
     environment: { <<: *settings, QUORATE_ID: n1, QUORATE_ADVERTISE: "127.0.0.1:7400" }
     volumes: [five-n1:/data]
     ports: ["127.0.0.1:7400:7400"]

@@ -27,6 +27,8 @@ const NOT_CLONED = new Set(['.git', 'node_modules', 'dist', 'tmp', 'data']);
 const BUILD_TIMEOUT_MS = 300_000;
 
 let clone: string;
+/** The compose file that the current test has started, relative to `clone`. */
+let composeFile: string;
 
 beforeAll(async () => {
   clone = await mkdtemp(path.join(tmpdir(), `${PROJECT}-`));
@@ -41,26 +43,26 @@ afterAll(async () => {
 }, BUILD_TIMEOUT_MS);
 
 async function compose(...args: readonly string[]): Promise<string> {
-  return await run(findProgram('docker-compose') ?? 'docker-compose', ['--project-name', PROJECT, ...args], {
-    cwd: clone,
-  });
+  const flags = ['--project-name', PROJECT, '--file', composeFile];
+  return await run(findProgram('docker-compose') ?? 'docker-compose', [...flags, ...args], { cwd: clone });
 }
 
 /**
  * Starts a compose file with free ports, the stand-in for the base image, and labels for the cleanup. Returns
  * the addresses that replace 127.0.0.1:7400, 7410 and so on.
  */
-async function up(file: string, nodes: number): Promise<readonly string[]> {
+async function up(original: string, nodes: number, file = 'compose.yaml'): Promise<readonly string[]> {
   const addresses = (await freePorts(nodes)).map((port) => `127.0.0.1:${port}`);
   const labels = `labels: { ${LABEL}: ${PROJECT} }`;
-  const text = file
+  const text = original
     .replaceAll(/127\.0\.0\.1:74(\d)0/gu, (_, index) => addresses[Number(index)] ?? '')
     .replace(/^( +)image: .*$/mu, `$1image: ${PROJECT}\n$1${labels}`)
     // The engine of the tests has no default network.
     .replace(/^( +)(build: .*) \}$/mu, `$1$2, network: host, args: { BASE_IMAGE: ${BASE_IMAGE} } }`)
     .replace(/^volumes: .*$/mu, (line) => line.replaceAll('{}', `{ ${labels} }`))
     .concat(`\nnetworks: { default: { ${labels} } }\n`);
-  await writeFile(path.join(clone, 'compose.yaml'), text);
+  composeFile = file;
+  await writeFile(path.join(clone, file), text);
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') process.stderr.write(await compose('logs', '--tail=30'));
     await compose('down', '--volumes');
@@ -91,7 +93,7 @@ test.each([
   '%s builds its image, and after init this host can use all %i nodes',
   { timeout: BUILD_TIMEOUT_MS },
   async (file, nodes) => {
-    const addresses = await up(readText(file), nodes);
+    const addresses = await up(readText(file), nodes, file);
     expect(await quorateIn('n1', 'init')).toContain('bootstrapped cluster');
     await untilReady(addresses);
     await quorateIn('n1', 'transfer');
