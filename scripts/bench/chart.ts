@@ -4,14 +4,14 @@
 import { median } from '../../test/support/trials/figures.ts';
 
 export interface Bar {
-  title: string;
-  /** What is compared, such as `time` */
-  quantity: string;
-  isLessBetter: boolean;
-  /** One for each repeat */
-  ratios: readonly number[];
-  /** The same for the first seconds of a load; may be empty */
-  earlyRatios: readonly number[];
+  readonly title: string;
+  /** The quantity that is compared, such as `time`. */
+  readonly quantity: string;
+  readonly isLessBetter: boolean;
+  /** One ratio for each repeat. */
+  readonly ratios: readonly number[];
+  /** The ratios for the first seconds of a load. May be empty. */
+  readonly earlyRatios: readonly number[];
 }
 
 const WIDTH = 1_000;
@@ -43,7 +43,7 @@ const STYLE = `
   }`;
 
 /** Sorts the bars from the largest win to the largest loss. */
-export function chart(title: string, bars: readonly Bar[]) {
+export function chart(title: string, bars: readonly Bar[]): string {
   const bottom = HEAD_HEIGHT + bars.length * ROW_HEIGHT;
   const sorted = bars.toSorted((a, b) => xOf(b, median(b.ratios)) - xOf(a, median(a.ratios)));
   return [
@@ -68,7 +68,7 @@ function tickAt(doublings: number, bottom: number) {
   ].join('');
 }
 
-/** @param y of its middle */
+/** Draws a bar whose vertical center is at `y`. */
 function barAt(bar: Bar, y: number) {
   const { title, quantity, ratios, earlyRatios } = bar;
   const x = xOf(bar, median(ratios));

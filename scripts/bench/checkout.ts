@@ -1,20 +1,21 @@
 /** The parts of a built checkout of Quorate: this tree, or the one that `--baseline` names. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type * as Sdk from 'quorate-kv';
 
 import { attempt } from '../../test/support/engine/command.ts';
 
 export const THIS_CHECKOUT = path.resolve(import.meta.dirname, '../..');
 
-export function commandLineOf(checkout: string) {
+export function commandLineOf(checkout: string): string {
   return path.join(checkout, 'dist/bin/quorate.js');
 }
 
-export async function sdkOf(checkout: string): Promise<typeof import('quorate-kv')> {
+export async function sdkOf(checkout: string): Promise<typeof Sdk> {
   return await import(pathToFileURL(path.join(checkout, 'dist/client/index.js')).href);
 }
 
-export async function commitOf(checkout: string) {
+export async function commitOf(checkout: string): Promise<string> {
   const commit = await attempt('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: checkout });
   return commit?.trim() ?? 'unknown';
 }

@@ -1,18 +1,18 @@
 /** One cluster of a contender, with its load generator. */
+import type { Instance } from './contenders/list.ts';
 import { WarmGenerator } from './generator.ts';
 import { KEY_COUNT } from './keys.ts';
 import { fill } from './scenarios/fill.ts';
 import { assertSecured } from './scenarios/secured.ts';
-import type { Trial, Workload } from './workloads.ts';
-import { PHASES } from './workloads.ts';
+import { PHASES, type Trial, type Workload } from './workloads.ts';
 
-/** A contender with the settings of the run */
+/** A contender with the settings of the run. */
 export type Entrant = Omit<Trial, 'instance' | 'generator'>;
 
 export class Cluster {
-  #entrant;
-  #generator;
-  #instance: Trial['instance'] | undefined;
+  readonly #entrant: Entrant;
+  readonly #generator: WarmGenerator;
+  #instance: Instance | undefined;
   #isFilled = false;
 
   constructor(entrant: Entrant) {
@@ -40,15 +40,15 @@ export class Cluster {
     return trial;
   }
 
-  pause() {
+  pause(): void {
     for (const server of this.#instance?.servers ?? []) server.pause();
   }
 
-  resume() {
+  resume(): void {
     for (const server of this.#instance?.servers ?? []) server.resume();
   }
 
-  async close() {
+  async close(): Promise<void> {
     await this.#generator.close();
     await this.#instance?.stop();
   }

@@ -121,7 +121,7 @@ function isFigureName(name: string): name is FigureName {
 }
 
 /** The compared figures for which less is better, and what each measures. */
-export const COSTS: Partial<Record<FigureName, string>> = {
+export const COSTS: Readonly<Partial<Record<FigureName, string>>> = {
   killMs: 'time',
   freezeMs: 'time',
   finalP50Ms: 'time',

@@ -2,22 +2,29 @@
  * Starts a load generator and reads its output. Processor time is measured exactly for the generator's
  * window.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
 import { nodeArgs } from '../../test/support/node-args.ts';
 import type { Contender } from './contenders/list.ts';
 import type { Order, Result } from './load.ts';
-import type { CpuReading, CpuShare } from './processes.ts';
-import { cpuBetween, readCpu } from './processes.ts';
+import { type CpuReading, type CpuShare, cpuBetween, readCpu } from './processes.ts';
 
-/** Times in milliseconds of the epoch */
-export type Ack = { key: number; begunAt: number; answeredAt: number };
+/** An acknowledged put. Times are in milliseconds since the epoch. */
+export interface Ack {
+  readonly key: number;
+  readonly begunAt: number;
+  readonly answeredAt: number;
+}
 
-export type Measured = { result: Result; cpu: CpuShare | null };
+export interface Measured {
+  readonly result: Result;
+  readonly cpu: CpuShare | null;
+}
 
 /** The load generator for Node. */
 export const LOAD = fileURLToPath(new URL('load.ts', import.meta.url));
@@ -46,12 +53,12 @@ const DEFAULTS: Omit<Order, 'contender' | 'targets'> = {
 
 export class Generator {
   /** The newest is last. Only filled if the order asks for acknowledgements. */
-  acks: Ack[] = [];
-  #child;
-  #order;
-  #lines;
-  #measured;
-  #exited;
+  readonly acks: Ack[] = [];
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
+  readonly #order: Order;
+  readonly #lines: AsyncIterator<string>;
+  readonly #measured: Promise<Measured>;
+  readonly #exited: Promise<unknown>;
 
   constructor(
     [command = process.execPath, ...args]: readonly string[],
@@ -70,34 +77,38 @@ export class Generator {
     this.#measured.catch(() => {});
   }
 
-  get pid() {
+  get pid(): number {
     return Number(this.#child.pid);
   }
 
   /** Resolves when the generator ends by itself. */
-  get measured() {
+  get measured(): Promise<Measured> {
     return this.#measured;
   }
 
   /** Resolves when the process has ended and written all its files. */
-  get exited() {
+  get exited(): Promise<unknown> {
     return this.#exited;
   }
 
   /** Sends another order to a generator whose first one had `awaitsMore`, and returns its result. */
-  async again(targets: readonly string[], order: Partial<Order>, serverPids: readonly number[]) {
+  async again(
+    targets: readonly string[],
+    order: Partial<Order>,
+    serverPids: readonly number[],
+  ): Promise<Measured> {
     this.#child.stdin.write(`${JSON.stringify({ ...this.#order, ...DEFAULTS, ...order, targets })}\n`);
     return await this.#read(serverPids);
   }
 
   /** Ends the generator early. */
-  async end() {
+  async end(): Promise<Measured> {
     this.#child.stdin.end();
     return await this.#measured;
   }
 
   /** Returns the first acknowledgement of a put that began at `since` or later. */
-  async firstAck(since: number, timeoutMs: number) {
+  async firstAck(since: number, timeoutMs: number): Promise<Ack> {
     return await waitFor(
       'an acknowledged put',
       () => this.acks.find((ack) => ack.begunAt >= since),
@@ -108,7 +119,7 @@ export class Generator {
   async #read(serverPids: readonly number[]): Promise<Measured> {
     const client = this.pid;
     let before: CpuReading | null = null;
-    let cpu: Measured['cpu'] = null;
+    let cpu: CpuShare | null = null;
     // Leaving a `for await` loop would close the lines, which the next order needs.
     for (let next = await this.#lines.next(); next.done !== true; next = await this.#lines.next()) {
       const line = next.value;
@@ -122,8 +133,8 @@ export class Generator {
 }
 
 /**
- * @param order what differs from the defaults
- * @param serverPids whose processor time counts
+ * Starts a load generator. `order` contains what differs from the defaults, and `serverPids` are the
+ * processes whose CPU time is measured.
  */
 export async function generate(
   contender: Contender,
@@ -131,7 +142,7 @@ export async function generate(
   targets: readonly string[],
   order: Partial<Order>,
   serverPids: readonly number[] = [],
-) {
+): Promise<Generator> {
   const command =
     contender.generator === undefined ? [process.execPath, ...nodeArgs(LOAD)] : await contender.generator();
   return new Generator(
@@ -147,10 +158,10 @@ export async function generate(
  * is started each time.
  */
 export class WarmGenerator {
-  #name;
+  readonly #name: string;
   #generator: Generator | null = null;
 
-  /** @param name of the contender */
+  /** `name` is the name of the contender. */
   constructor(name: string) {
     this.#name = name;
   }
@@ -181,14 +192,14 @@ export class WarmGenerator {
     }
   }
 
-  async close() {
+  async close(): Promise<void> {
     await this.#generator?.end();
     await this.#generator?.exited;
   }
 }
 
 /** Returns the current time on the clock that `Ack` uses. */
-export function epochMs() {
+export function epochMs(): number {
   return performance.timeOrigin + performance.now();
 }
 

@@ -1,38 +1,46 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 
-export type CallFrame = { functionName: string; url: string; lineNumber: number };
+export interface CallFrame {
+  readonly functionName: string;
+  readonly url: string;
+  readonly lineNumber: number;
+}
 
-export type ProfileNode = { id: number; callFrame: CallFrame; children?: readonly number[] };
+export interface ProfileNode {
+  readonly id: number;
+  readonly callFrame: CallFrame;
+  readonly children?: readonly number[];
+}
 
-/** Times in microseconds */
-export type Profile = {
-  nodes: readonly ProfileNode[];
-  samples: readonly number[];
-  timeDeltas: readonly number[];
-  startTime: number;
-  endTime: number;
-};
+/** A CPU profile of V8. Times are in microseconds. */
+export interface Profile {
+  readonly nodes: readonly ProfileNode[];
+  readonly samples: readonly number[];
+  readonly timeDeltas: readonly number[];
+  readonly startTime: number;
+  readonly endTime: number;
+}
 
 const INTERVAL_US = 250;
 
 /** Records profiles of a running Node process through its inspector. */
 export class Inspector {
-  #socket;
+  readonly #socket: WebSocket;
   #count = 0;
 
   constructor(socket: WebSocket) {
     this.#socket = socket;
   }
 
-  /** @param url that the process printed */
-  static async open(url: string) {
+  /** Connects to the inspector URL that the process printed. */
+  static async open(url: string): Promise<Inspector> {
     const socket = new WebSocket(url, { perMessageDeflate: false });
     await once(socket, 'open');
     return new Inspector(socket);
   }
 
-  async startProfile(intervalUs = INTERVAL_US) {
+  async startProfile(intervalUs = INTERVAL_US): Promise<void> {
     await this.#ask('Profiler.enable');
     await this.#ask('Profiler.setSamplingInterval', { interval: intervalUs });
     await this.#ask('Profiler.start');

@@ -16,7 +16,7 @@ const MAX_TXN = { puts: 100, bytes: 512 * 1_024 };
 const KEYS: string[] = [];
 
 /** Always returns the same key for a number. */
-export function keyOf(number: number) {
+export function keyOf(number: number): string {
   const known = KEYS[number];
   if (known !== undefined) return known;
   const key = `key-${String(number).padStart(12, '0')}`;
@@ -25,20 +25,20 @@ export function keyOf(number: number) {
 }
 
 /** Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing). */
-export function scattered(number: number) {
+export function scattered(number: number): number {
   return Math.imul(number, 0x9e_37_79_b1) >>> 0;
 }
 
 /** Returns the size of the transactions that load a large store. */
-export function putsPerTxn(valueBytes: number) {
+export function putsPerTxn(valueBytes: number): number {
   return Math.max(1, Math.min(MAX_TXN.puts, Math.floor(MAX_TXN.bytes / valueBytes)));
 }
 
 /**
- * @param first of sequential ones
- * @param keySpace the number of uniform ones
+ * Returns a function that chooses the number of the next key. Sequential keys begin at `first`, and uniform
+ * keys are below `keySpace`.
  */
-export function keyChooser(kind: Order['keys'], first: number, keySpace: number = KEY_COUNT): () => number {
+export function keyChooser(kind: Order['keys'], first: number, keySpace = KEY_COUNT): () => number {
   switch (kind) {
     case 'sequential': {
       let next = first;

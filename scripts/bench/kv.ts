@@ -1,15 +1,18 @@
 /**
- * Measures the state machine alone, one call at a time:
- * `npm run build && node --expose-gc scripts/bench/kv.ts`. Keys of 16 B and values of 256 B are views of
- * blocks of 100 writes, as they are when read from the log. With `--budget 16`, values beyond 16 MiB are in a
+ * Measures the state machine alone, one call at a time. Keys of 16 B and values of 256 B are views of blocks
+ * of 100 writes, as they are when read from the log. With `--budget 16`, values beyond 16 MiB are in a
  * scratch file.
+ *
+ *   npm run build && node --expose-gc --import ./scripts/ts-loader.mjs scripts/bench/kv.ts
  */
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
 import type { ScanQuery } from '../../src/kv/contract/operation-and-query-types.ts';
-import type { KeyRange, Operation, StateMachine } from '../../src/kv/index.ts';
+import type * as Kv from '../../src/kv/index.ts';
+import type { CommittedRequest, KeyRange, Operation, StateMachine } from '../../src/kv/index.ts';
+import type * as Storage from '../../src/storage/index.ts';
 import { figure, table } from '../../test/support/trials/figures.ts';
 
 const KEY_BYTES = 16;
@@ -22,10 +25,9 @@ const { values: flags } = parseArgs({
 });
 const keyCount = Number(flags.keys);
 
-const kv: typeof import('../../src/kv/index.ts') = await import(
-  new URL('../../dist/kv/index.js', import.meta.url).href
-);
-const { ScratchFile }: typeof import('../../src/storage/index.ts') = await import(
+// The types come from `src`, but the build is what is measured.
+const kv: typeof Kv = await import(new URL('../../dist/kv/index.js', import.meta.url).href);
+const { ScratchFile }: typeof Storage = await import(
   new URL('../../dist/storage/index.js', import.meta.url).href
 );
 
@@ -99,8 +101,8 @@ function counters(what: string) {
   timed(what, 1_000, () => void machine.apply(machine.appliedIndex + 1, 0, requests), requests.length);
 }
 
-/** @param size what one call does */
-function timed(what: string, times: number, call: () => void, size: number = 1) {
+/** Adds a row with the CPU time per item. One call processes `size` items. */
+function timed(what: string, times: number, call: () => void, size = 1) {
   const cpu = process.cpuUsage();
   for (let i = 0; i < times; i++) call();
   rows.push([what, figure(cpuUs(cpu) / times / size), figure(times * size), '']);
@@ -148,12 +150,12 @@ function block(from: number, pick: (i: number) => number) {
   });
 }
 
-function request(operation: Operation) {
+function request(operation: Operation): CommittedRequest {
   return {
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    principal: 'node' as const,
+    principal: 'node',
     operation,
   };
 }

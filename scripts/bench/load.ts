@@ -13,106 +13,110 @@ import { keyChooser, keyOf } from './keys.ts';
 import { stamped, WatchLoad } from './watch-load.ts';
 
 export interface Driver {
-  put: (key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>;
-  /** Linearizable */
-  get?: (key: string, options?: { timeoutMs: number }) => Promise<unknown>;
-  /** From one node's own state */
-  localGet?: (key: string) => Promise<unknown>;
-  /** Waits for the one lock that all clients want, and releases it */
-  lock?: () => Promise<unknown>;
-  /**
-   * Resolves once
-   * it has begun
-   */
-  watch?: (prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>;
-  close: () => Promise<unknown>;
+  readonly put: (key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>;
+  /** Performs a linearizable read. */
+  readonly get?: (key: string, options?: { timeoutMs: number }) => Promise<unknown>;
+  /** Reads from one node's local state. */
+  readonly localGet?: (key: string) => Promise<unknown>;
+  /** Acquires the one lock that all clients compete for, and releases it. */
+  readonly lock?: () => Promise<unknown>;
+  /** Resolves once the watch has started. */
+  readonly watch?: (prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>;
+  readonly close: () => Promise<unknown>;
 }
-
-export type OpenDriver = (targets: readonly string[], checkout?: string, tls?: string) => Promise<Driver>;
 
 export interface Order {
-  contender: string;
-  /** Of Quorate, whose SDK is used */
-  checkout?: string | undefined;
-  targets: readonly string[];
-  /** The directory with the client's certificate */
-  tls?: string | undefined;
-  operation: 'put' | 'get' | 'localGet' | 'lock';
-  /** Of the operations; the others are `operation` */
-  putShare: number;
-  keys: 'sequential' | 'scattered' | 'uniform' | 'zipf';
-  firstKey: number;
-  /** The number of uniform keys. In Go, sequential keys wrap around there */
-  keySpace?: number;
-  valueBytes: number;
-  /** Of the keys that are put; only for Quorate */
-  ttlMs?: number | undefined;
-  /** In a closed loop: so many requests at any time */
-  outstanding: number;
-  /** Who share them, each with connections of its own */
-  clients: number;
-  /** Above 0: an open loop, which begins so many whatever comes back */
-  perSecond: number;
-  /** Later responses do not count */
-  timeoutMs: number;
-  /** Each request is a transaction that puts so many keys. Only in Go */
-  txnPuts?: number;
-  /** Responses within this time from the start of the load are counted as `early` */
-  earlyMs: number;
-  warmupMs: number;
-  measureMs: number;
-  /** Above 0: end after so many requests */
-  count: number;
-  tellAcks: boolean;
-  /** An open loop waits for its last calls, and lists all calls in the result */
-  recordsCalls?: boolean;
-  /** Of all keys, in the same client */
-  watchers: number;
+  readonly contender: string;
+  /** The checkout of Quorate whose SDK is used. */
+  readonly checkout?: string | undefined;
+  readonly targets: readonly string[];
+  /** The directory with the client's certificate. */
+  readonly tls?: string | undefined;
+  readonly operation: 'put' | 'get' | 'localGet' | 'lock';
+  /** The share of the operations that are puts. The others are `operation`. */
+  readonly putShare: number;
+  readonly keys: 'sequential' | 'scattered' | 'uniform' | 'zipf';
+  readonly firstKey: number;
+  /** The number of uniform keys. In Go, sequential keys wrap around at this number. */
+  readonly keySpace?: number;
+  readonly valueBytes: number;
+  /** The TTL of the keys that are put. Supported only for Quorate. */
+  readonly ttlMs?: number | undefined;
+  /** The number of requests in flight in a closed loop. */
+  readonly outstanding: number;
+  /** The number of clients that share the requests. Each has its own connections. */
+  readonly clients: number;
+  /** If above 0, the rate of an open loop, which starts requests without waiting for responses. */
+  readonly perSecond: number;
+  /** The request timeout. Later responses do not count. */
+  readonly timeoutMs: number;
+  /** If set, each request is a transaction that puts this many keys. Supported only in Go. */
+  readonly txnPuts?: number;
+  /** Responses within this time from the start of the load are counted as `early`. */
+  readonly earlyMs: number;
+  readonly warmupMs: number;
+  readonly measureMs: number;
+  /** If above 0, the load ends after this many requests. */
+  readonly count: number;
+  readonly tellAcks: boolean;
+  /** Whether an open loop waits for its last calls, and lists all calls in the result. */
+  readonly recordsCalls?: boolean;
+  /** The number of watches of all keys, in the same client. */
+  readonly watchers: number;
   /**
-   * After the result, further orders are read from standard input, one on each
-   * line. Not in Go
+   * Whether further orders are read from standard input after the result, one on each line. Not supported in
+   * Go.
    */
-  awaitsMore?: boolean;
+  readonly awaitsMore?: boolean;
 }
 
-/** `lastError` is empty if no request failed */
-export type Result = {
-  seconds: number;
-  early: number;
-  offered: number;
-  done: number;
-  failed: number;
-  p50Ms: number;
-  p99Ms: number;
-  maxMs: number;
-  events: number;
-  delayP50Ms: number;
-  delayP99Ms: number;
-  lastError: string;
-  calls?: readonly Call[];
-};
+export interface Result {
+  readonly seconds: number;
+  readonly early: number;
+  readonly offered: number;
+  readonly done: number;
+  readonly failed: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly maxMs: number;
+  readonly events: number;
+  readonly delayP50Ms: number;
+  readonly delayP99Ms: number;
+  /** Empty if no request failed. */
+  readonly lastError: string;
+  readonly calls?: readonly Call[];
+}
 
 export interface Call {
-  /** In milliseconds of the epoch */
-  endedAt: number;
-  /** Since the call was due, so a stalled client cannot hide a delay */
-  latencyMs: number;
-  isOk: boolean;
+  /** The time at which the call ended, in milliseconds since the epoch. */
+  readonly endedAt: number;
+  /** The time since the call was due, so that a stalled client cannot hide a delay. */
+  readonly latencyMs: number;
+  readonly isOk: boolean;
 }
 
 /** The requests of one order. */
 class Load {
-  #order;
-  #drivers;
-  #values;
-  #nextKey;
+  readonly #order: Order;
+  readonly #drivers: readonly Driver[];
+  readonly #values: readonly Uint8Array[];
+  readonly #nextKey: () => number;
   #ended = false;
-  #early = { until: 0, done: 0 };
-  #tally = { measuring: false, begunAt: 0, endedAt: 0, begun: 0, settled: 0, offered: 0, done: 0, failed: 0 };
-  #latenciesMs: number[] = [];
-  #calls: Call[] = [];
+  readonly #early = { until: 0, done: 0 };
+  readonly #tally = {
+    measuring: false,
+    begunAt: 0,
+    endedAt: 0,
+    begun: 0,
+    settled: 0,
+    offered: 0,
+    done: 0,
+    failed: 0,
+  };
+  readonly #latenciesMs: number[] = [];
+  readonly #calls: Call[] = [];
   #lastError: (Error & { code?: string }) | null = null;
-  #watchLoad = new WatchLoad(() => this.#tally.measuring);
+  readonly #watchLoad = new WatchLoad(() => this.#tally.measuring);
 
   constructor(order: Order, drivers: readonly Driver[]) {
     this.#order = order;
@@ -121,7 +125,7 @@ class Load {
     this.#nextKey = keyChooser(order.keys, order.firstKey, order.keySpace);
   }
 
-  async run() {
+  async run(): Promise<Result> {
     await this.#watchLoad.gather(this.#driverFor(0), this.#order.watchers);
     this.#early.until = performance.now() + this.#order.earlyMs;
     const windowBegins = setTimeout(() => this.#beginWindow(), this.#order.warmupMs);
@@ -222,7 +226,7 @@ class Load {
     await Promise.all(recordings);
   }
 
-  /** @param outcome false if the call was not sent */
+  /** Records a call when it ends. `outcome` is false if the call was not sent. */
   async #record(outcome: Promise<boolean> | false, dueAt: number) {
     const isOk = await outcome;
     const now = performance.now();

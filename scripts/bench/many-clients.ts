@@ -1,8 +1,9 @@
 /**
  * Measures what many clients and watches cost the leader: its memory, and the latency of puts. Also measures
  * how long writes fail after a leader was killed while the other nodes have as many clients.
- * `npm run build && node scripts/bench/many-clients.ts` takes about two minutes, and needs Linux and 20,000
- * open files (`ulimit -n`).
+ * It takes about two minutes, and needs Linux and 20,000 open files (`ulimit -n`).
+ *
+ *   npm run build && node --import ./scripts/ts-loader.mjs scripts/bench/many-clients.ts
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { nodeArgs } from '../../test/support/node-args.ts';
@@ -99,7 +100,7 @@ async function failover(connections: number) {
 }
 
 /** Sequential puts to a key without watches. */
-async function puts(db: Awaited<ReturnType<typeof connect>>) {
+async function puts(db: Db) {
   const latenciesMs: number[] = [];
   for (const until = performance.now() + PUTS_MS; performance.now() < until; ) {
     const begunAt = performance.now();

@@ -1,10 +1,7 @@
 /** Runs workloads on a fresh cluster of one contender. */
-
-import type { Entrant } from './cluster.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, type Entrant } from './cluster.ts';
 import type { Sample } from './run.ts';
-import type { Workload } from './workloads.ts';
-import { inPhaseOrder, isSupported } from './workloads.ts';
+import { inPhaseOrder, isSupported, type Workload } from './workloads.ts';
 
 /**
  * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so

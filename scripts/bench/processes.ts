@@ -3,16 +3,22 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Milliseconds since the start of each */
-export type CpuReading = { servers: readonly number[]; client: number; busy: number; all: number };
+/** The CPU time of the processes and of the machine, in milliseconds since each started. */
+export interface CpuReading {
+  readonly servers: readonly number[];
+  readonly client: number;
+  readonly busy: number;
+  readonly all: number;
+}
 
-/** Others: of all processor time there was */
-export type CpuShare = {
-  serverMs: readonly number[];
-  serversMs: number;
-  clientMs: number;
-  othersPercent: number;
-};
+/** The CPU time that was used between two readings. */
+export interface CpuShare {
+  readonly serverMs: readonly number[];
+  readonly serversMs: number;
+  readonly clientMs: number;
+  /** The share of all available CPU time that other processes used. */
+  readonly othersPercent: number;
+}
 
 /** The unit of processor time in /proc. */
 const TICK_MS = 10;
@@ -49,7 +55,7 @@ export function cpuBetween(before: CpuReading, after: CpuReading): CpuShare {
  * Returns a function. It returns the share of the process's processor time since now that its first thread
  * used: in Node, the event loop.
  */
-export function watchLoopShare(pid: number) {
+export function watchLoopShare(pid: number): () => number {
   const loopMs = () => processMs(pid, `task/${pid}/stat`);
   const loopBefore = loopMs();
   const allBefore = processMs(pid);
@@ -66,7 +72,7 @@ function processMs(pid: number, file = 'stat') {
  * The processor time of the living threads of these processes. It is exact, where ticks are too coarse for an
  * idle one.
  */
-export function exactCpuMs(pids: readonly number[]) {
+export function exactCpuMs(pids: readonly number[]): number {
   const files = pids.flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
   );
@@ -82,7 +88,7 @@ function writtenBytes(pids: readonly number[]) {
 }
 
 /** Returns a function. It returns the mean rate at which each process has written since now. */
-export function watchGibPerDay(pids: readonly number[]) {
+export function watchGibPerDay(pids: readonly number[]): () => number {
   const before = writtenBytes(pids);
   const begunAt = performance.now();
   return () => {
@@ -92,7 +98,7 @@ export function watchGibPerDay(pids: readonly number[]) {
 }
 
 /** The peak memory of each process. */
-export function peakRssMib(pids: readonly number[]) {
+export function peakRssMib(pids: readonly number[]): number[] {
   return pids.map((pid) => {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return Number(/VmHWM:\s+(\d+)/u.exec(status)?.[1]) / 1_024;
@@ -100,12 +106,12 @@ export function peakRssMib(pids: readonly number[]) {
 }
 
 /** Returns the resident memory of a process, excluding mapped files. */
-export function anonymousRssMib(pid: number) {
+export function anonymousRssMib(pid: number): number {
   return Number(/RssAnon:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1_024;
 }
 
 /** The size of a directory on the disk. */
-export async function diskMib(dir: string) {
+export async function diskMib(dir: string): Promise<number> {
   const names = await readdir(dir, { recursive: true });
   const blocks = await Promise.all(
     names.map(async (name) => (await stat(path.join(dir, name)).catch(() => null))?.blocks ?? 0),
@@ -114,6 +120,6 @@ export async function diskMib(dir: string) {
 }
 
 /** Resets the peak. */
-export function resetPeakRss(pids: readonly number[]) {
+export function resetPeakRss(pids: readonly number[]): void {
   for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }

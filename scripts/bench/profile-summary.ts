@@ -1,17 +1,20 @@
 /** The time that functions used themselves, without the functions that they called. */
 import type { CallFrame, Profile } from './inspector.ts';
 
-/** Of the time that was not idle */
-export type Share = { name: string; share: number };
+export interface Share {
+  readonly name: string;
+  /** The share of the time that was not idle. */
+  readonly share: number;
+}
 
 const IDLE = '(idle)';
 
 /** Sums by directory of src, package, Node itself, and garbage collector. */
-export function byStage(profile: Profile) {
+export function byStage(profile: Profile): Share[] {
   return shares(profile, stageOf);
 }
 
-export function byFunction(profile: Profile) {
+export function byFunction(profile: Profile): Share[] {
   return shares(profile, ({ functionName, url, lineNumber }) => {
     if (url === '') return functionName;
     return `${functionName || '(anonymous)'} ${shortened(url)}:${lineNumber + 1}`;
@@ -21,7 +24,7 @@ export function byFunction(profile: Profile) {
 /** The largest is first. */
 function shares({ nodes, samples, timeDeltas }: Profile, nameOf: (frame: CallFrame) => string): Share[] {
   const names = new Map(nodes.map((node) => [node.id, nameOf(node.callFrame)]));
-  const selfUs: Map<string, number> = new Map();
+  const selfUs = new Map<string, number>();
   samples.forEach((id, index) => {
     const name = names.get(id) ?? '(unknown)';
     // A sample lasts until the next one.

@@ -2,7 +2,8 @@
  * Shows how the processor time of an operation is divided. Profiles the leader, a follower and the client
  * under one workload, and prints the time by stage and by function.
  *
- *   npm run --silent build && node scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
+ *   npm run --silent build
+ *   node --import ./scripts/ts-loader.mjs scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
  *
  * `--out` keeps the profiles. Chrome's developer tools and speedscope show them as flame graphs.
  */
@@ -18,20 +19,20 @@ import { THIS_CHECKOUT } from './checkout.ts';
 import { quorateIn } from './contenders/list.ts';
 import { startQuorate } from './contenders/quorate.ts';
 import { generate, LOAD } from './generator.ts';
-import type { Profile } from './inspector.ts';
-import { Inspector } from './inspector.ts';
+import { Inspector, type Profile } from './inspector.ts';
 import { KEY_COUNT } from './keys.ts';
 import type { Order } from './load.ts';
 import { watchLoopShare } from './processes.ts';
-import type { Share } from './profile-summary.ts';
-import { byFunction, byStage } from './profile-summary.ts';
+import { byFunction, byStage, type Share } from './profile-summary.ts';
 import { WORKLOADS } from './workloads.ts';
 
-/**
- * Processor
- *  time of an operation
- */
-export type Profiled = { who: string; profile: Profile; loopUs: number; otherThreadsUs: number };
+/** The profile of one process, with its CPU time per operation. */
+interface Profiled {
+  readonly who: string;
+  readonly profile: Profile;
+  readonly loopUs: number;
+  readonly otherThreadsUs: number;
+}
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -106,7 +107,9 @@ async function measure(order: Partial<Order>): Promise<Profiled[]> {
 }
 
 async function clientProfile(): Promise<Profile> {
-  const [name = ''] = await readdir(clientDirectory);
+  // The thread of the TypeScript loader writes a profile too. The name has the thread's ID, which is 0 for the
+  // main thread.
+  const name = (await readdir(clientDirectory)).find((each) => /\.0\.\d+\.cpuprofile$/u.test(each)) ?? '';
   return JSON.parse(await readFile(path.join(clientDirectory, name), 'utf8'));
 }
 

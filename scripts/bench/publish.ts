@@ -4,10 +4,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
-import type { Bar } from './chart.ts';
-import { chart } from './chart.ts';
-import type { FigureName } from './figure-names.ts';
-import { COSTS, FIGURES } from './figure-names.ts';
+import { type Bar, chart } from './chart.ts';
+import { COSTS, FIGURES, type FigureName } from './figure-names.ts';
 import { measuredWorkloads, ratiosOf, report, summary } from './report.ts';
 import type { Run } from './run.ts';
 import type { Workload } from './workloads.ts';
@@ -17,7 +15,7 @@ export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOC
 
 const CHART_TITLE = 'Quorate relative to etcd';
 
-export async function publish(run: Run) {
+export async function publish(run: Run): Promise<void> {
   const bars = measuredWorkloads(run)
     .flatMap((workload) => workload.compared.map((name) => barOf(run, workload, name)))
     .filter(({ ratios }) => ratios.length > 0);

@@ -1,18 +1,28 @@
 /** Formats a run as Markdown: first the comparison, then all figures. */
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.ts';
-import type { FigureName } from './figure-names.ts';
-import { COSTS, FIGURE_NAMES, FIGURES, MAINTENANCE_PHASES } from './figure-names.ts';
+import {
+  COSTS,
+  FIGURE_NAMES,
+  FIGURES,
+  type FigureName,
+  type Figures,
+  MAINTENANCE_PHASES,
+} from './figure-names.ts';
 import { EARLY_MS } from './generator.ts';
 import type { Run } from './run.ts';
-import type { Workload } from './workloads.ts';
-import { MAINTENANCE, WORKLOADS } from './workloads.ts';
+import { MAINTENANCE, WORKLOADS, type Workload } from './workloads.ts';
+
+interface RepeatFigures {
+  readonly repeat: number;
+  readonly value: Figures;
+}
 
 /** Ratios are relative to this contender. */
 const PEER = 'etcd';
 /** Above this share of the processors for other processes, figures are unreliable. */
 const MAX_OTHERS_PERCENT = 10;
 
-export function report(run: Run) {
+export function report(run: Run): string {
   return [
     aboutRun(run),
     ...ofEarlierRuns(run),
@@ -27,7 +37,7 @@ export function report(run: Run) {
 }
 
 /** The label, workload, figure and unit of each row. */
-const SUMMARY_ROWS: readonly [string, string, FigureName, string][] = [
+const SUMMARY_ROWS: readonly (readonly [string, string, FigureName, string])[] = [
   ['Failover after the leader is killed', 'F1', 'killMs', ' ms'],
   ["The same, etcd with Quorate's timeouts", 'F1t', 'killMs', ' ms'],
   ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
@@ -46,7 +56,7 @@ const SUMMARY_ROWS: readonly [string, string, FigureName, string][] = [
 ];
 
 /** Formats the medians of the main workloads as a table. */
-export function summary(run: Run) {
+export function summary(run: Run): string {
   const rows = SUMMARY_ROWS.flatMap(([label, workloadName, name, unit]) => {
     const workload = measuredWorkloads(run).find((each) => each.name === workloadName);
     if (workload === undefined) return [];
@@ -56,7 +66,7 @@ export function summary(run: Run) {
   return table([['Three nodes on one machine', 'Quorate', 'etcd'], ...rows]);
 }
 
-export function measuredWorkloads(run: Run) {
+export function measuredWorkloads(run: Run): Workload[] {
   return WORKLOADS.filter(({ name }) => run.samples.some((sample) => sample.workload === name));
 }
 
@@ -71,15 +81,11 @@ function valuesOf(run: Run, workload: Workload, contender: string, name: FigureN
 }
 
 /** Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero. */
-export function ratiosOf(run: Run, workload: Workload, contender: string, name: FigureName) {
+export function ratiosOf(run: Run, workload: Workload, contender: string, name: FigureName): number[] {
   return divide(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
 }
 
-function divide(
-  samples: ReturnType<typeof samplesOf>,
-  divisors: ReturnType<typeof samplesOf>,
-  name: FigureName,
-) {
+function divide(samples: readonly RepeatFigures[], divisors: readonly RepeatFigures[], name: FigureName) {
   const byRepeat = new Map(divisors.map(({ repeat, value }) => [repeat, value[name]]));
   return samples
     .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (byRepeat.get(repeat) ?? Number.NaN))
@@ -102,7 +108,7 @@ function securityCost(run: Run) {
   return rows.length === 0 ? [] : [`### The cost of mTLS and RBAC\n\n${table([head, ...rows])}`];
 }
 
-function samplesOf({ samples }: Run, { name, forEtcd = name }: Workload, contender: string) {
+function samplesOf({ samples }: Run, { name, forEtcd = name }: Workload, contender: string): RepeatFigures[] {
   const workload = contender === PEER ? forEtcd : name;
   return samples.flatMap((sample) =>
     'figures' in sample && sample.workload === workload && sample.contender === contender
@@ -141,7 +147,7 @@ function countBusy(others: readonly number[]) {
 }
 
 /** The share of windows with unreliable figures. */
-export function utilization(run: Run) {
+export function utilization(run: Run): number {
   const others = othersIn(run);
   return countBusy(others) / Math.max(1, others.length);
 }

@@ -10,41 +10,48 @@ import { GO } from '../../test/support/programs/go-programs.ts';
 import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.ts';
 import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.ts';
 import { etcdGenerator } from './contenders/etcd.ts';
-import { etcdContender, quorateIn } from './contenders/list.ts';
+import { type Contender, etcdContender, quorateIn } from './contenders/list.ts';
 import type { Figures } from './figure-names.ts';
 import { measure } from './measure.ts';
 import { publish, RESULTS_FILE } from './publish.ts';
 import { report, utilization } from './report.ts';
 import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.ts';
-import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.ts';
+import { DEFAULT_WORKLOADS, WORKLOADS, type Workload } from './workloads.ts';
 
-/**
- * `earlier`: of a
- *   run of that date
- */
-export type About = { contender: string; workload: string; repeat: number; earlier?: string };
+interface About {
+  readonly contender: string;
+  readonly workload: string;
+  readonly repeat: number;
+  /** The date of the earlier run from which the sample was taken, if any. */
+  readonly earlier?: string;
+}
 
-export type Sample = About & ({ figures: Figures } | { error: string });
+export type Sample = About & ({ readonly figures: Figures } | { readonly error: string });
 
 export interface Run {
-  date: string;
-  machine: string;
-  /** Its version */
-  node: string;
-  /** Of this tree */
-  commit: string;
-  /** What each name stands for, with its version */
+  readonly date: string;
+  readonly machine: string;
+  /** The version of Node.js. */
+  readonly node: string;
+  /** The commit of this tree. */
+  readonly commit: string;
+  /** The description of each contender, with its version, by name. */
   contenders: Readonly<Record<string, string>>;
-  /** Of each window */
-  seconds: number;
-  /** Before each window */
-  warmUpSeconds: number;
-  /** That are complete */
+  /** The duration of each measurement window. */
+  readonly seconds: number;
+  /** The warm-up before each window. */
+  readonly warmUpSeconds: number;
+  /** The number of completed repeats. */
   repeats: number;
-  /** Of each throughput workload */
-  rounds: number;
-  scale: number;
-  samples: Sample[];
+  /** The number of rounds of each throughput workload. */
+  readonly rounds: number;
+  readonly scale: number;
+  readonly samples: Sample[];
+}
+
+interface NamedContender {
+  readonly name: string;
+  readonly contender: Contender;
 }
 
 /** The largest share of busy windows. A single busy window does not change a median. */
@@ -105,7 +112,7 @@ if (flags.publish && flags.baseline !== undefined) {
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
 const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
-const run: Run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
+const run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
 if (kept !== undefined) addRest(run, kept);
 keep(run);
 process.stdout.write(`${report(run)}\n`);
@@ -184,20 +191,20 @@ async function measureAll() {
 }
 
 /**
- * Measures throughput on warm clusters that take turns. The other workloads get fresh clusters in each repeat,
- * with the contenders in alternating order.
+ * Measures throughput on warm clusters that take turns. The other workloads get fresh clusters in each
+ * repeat, with the contenders in alternating order.
  */
 async function addSamples(
   result: Run,
-  contenders: Awaited<ReturnType<typeof chooseContenders>>,
-  workloads: typeof WORKLOADS,
+  contenders: readonly NamedContender[],
+  workloads: readonly Workload[],
 ) {
   const settings = {
     warmupMs: result.warmUpSeconds * 1_000,
     measureMs: result.seconds * 1_000,
     scale: result.scale,
   };
-  const add = async (contender: (typeof contenders)[number], repeat: number, chosen: typeof WORKLOADS) => {
+  const add = async (contender: NamedContender, repeat: number, chosen: readonly Workload[]) => {
     for await (const sample of measure({ ...contender, ...settings, repeat }, chosen)) {
       result.samples.push(sample);
       keep(result);
@@ -233,7 +240,7 @@ function chooseWorkloads() {
   return WORKLOADS.filter(({ name }) => names.includes(name) || ofEtcd.includes(name));
 }
 
-async function chooseContenders() {
+async function chooseContenders(): Promise<NamedContender[]> {
   const chosen = await Promise.all(
     flags.contenders.split(',').map(async (name) => ({ name, contender: await contenderNamed(name) })),
   );

@@ -3,9 +3,11 @@
  * catches up. Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the
  * results.
  *
- *   node scripts/bench/store-size.ts --keys 5000000                                   # 9 GiB of memory, 12 of disk
- *   node scripts/bench/store-size.ts --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk
- *   node scripts/bench/store-size.ts --keys 131072 --value-bytes 16384 --nodes 1 --limit 1024 --steps gets,scan,restart
+ *   node --import ./scripts/ts-loader.mjs scripts/bench/store-size.ts [options]
+ *
+ *   --keys 5000000                                   # 9 GiB of memory, 12 of disk
+ *   --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk
+ *   --keys 131072 --value-bytes 16384 --nodes 1 --limit 1024 --steps gets,scan,restart
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -16,8 +18,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 
 import { Cluster } from '../../test/support/harness/cluster.ts';
-import type { LocalNode } from '../../test/support/harness/local-node.ts';
-import { MAIN } from '../../test/support/harness/local-node.ts';
+import { type LocalNode, MAIN } from '../../test/support/harness/local-node.ts';
 import { MemoryLimit } from '../../test/support/harness/memory-limit.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
 import { figure, percentile } from '../../test/support/trials/figures.ts';
@@ -196,14 +197,14 @@ async function startUntilApplied(node: LocalNode, index: number) {
 
 /**
  * Runs a step and prints its row. Processor time and memory are those of the node or command that used most.
- * @param work returns the column "result"
+ * `work` returns the text of the column "result".
  */
 async function measure(name: string, work: () => Promise<string>) {
   const termBefore = db.status().term;
   const before = readCpu(nodePids(), process.pid);
   const cpuBeforeMs = new Map(nodePids().map((pid, at) => [pid, before.servers[at] ?? 0]));
   resetPeakRss(nodePids());
-  const used: Map<number, { cpuMs: number; rssMib: number }> = new Map();
+  const used = new Map<number, { cpuMs: number; rssMib: number }>();
   const look = () => {
     for (const pid of commandPid === undefined ? nodePids() : [...nodePids(), commandPid]) {
       const cpuMs = (readCpu([pid], process.pid).servers[0] ?? 0) - (cpuBeforeMs.get(pid) ?? 0);

@@ -3,14 +3,15 @@
  * minutes, so only figures that were measured seconds apart can be compared. Outside its turn a cluster is
  * paused with SIGSTOP, so that its snapshots and garbage collection cannot slow down another cluster.
  */
-
-import type { Entrant } from './cluster.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, type Entrant } from './cluster.ts';
 import type { Sample } from './run.ts';
-import type { Workload } from './workloads.ts';
-import { inPhaseOrder, isSupported } from './workloads.ts';
+import { inPhaseOrder, isSupported, type Workload } from './workloads.ts';
 
-export type Turn = { entrant: Entrant; cluster: Cluster; workload: Workload };
+interface Turn {
+  readonly entrant: Entrant;
+  readonly cluster: Cluster;
+  readonly workload: Workload;
+}
 
 /** Even, because the order of the turns is reversed after each round. */
 export const ROUNDS_PER_REPEAT = 4;
@@ -32,7 +33,8 @@ export async function* takeTurns(
       plain: new Cluster(entrant),
       secured: new Cluster(entrant),
     }));
-    // A workload shares its rounds with the variants that it is compared with: secured, and with etcd's client.
+    // A workload shares its rounds with the variants that it is compared with: secured, and with etcd's
+    // client.
     for (const variants of groupBy(group, (each) => each.forEtcd ?? (each.plain ?? each).name)) {
       const turns = pairs.flatMap(({ entrant, plain, secured }) =>
         variants

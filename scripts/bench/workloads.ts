@@ -1,7 +1,4 @@
-/**
- * The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. `run`
- * returns figures by the names in figure-names.ts.
- */
+/** The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. */
 import { etcdGenerator } from './contenders/etcd.ts';
 import type { Contender, Instance } from './contenders/list.ts';
 import type { FigureName, Figures } from './figure-names.ts';
@@ -13,62 +10,59 @@ import { commandLine } from './scenarios/command-line.ts';
 import { failover } from './scenarios/failover.ts';
 import { growth } from './scenarios/growth.ts';
 import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.ts';
-import { idleWorkers, jobs } from './scenarios/jobs.ts';
-import { largeStore } from './scenarios/large-store.ts';
+import { idleWorkers, jobs, type Workers } from './scenarios/jobs.ts';
+import { largeStore, type StoreSize } from './scenarios/large-store.ts';
 import { maintenance } from './scenarios/maintenance.ts';
 import { overload } from './scenarios/overload.ts';
 import { quietFleet } from './scenarios/quiet-fleet.ts';
-import { requests } from './scenarios/requests.ts';
+import { type RequestsOrder, requests } from './scenarios/requests.ts';
 import { slowLeader } from './scenarios/slow-leader.ts';
 import { putsDuringTransfers } from './scenarios/transfers.ts';
 
 export interface Trial {
-  /** Of the contender */
-  name: string;
-  contender: Contender;
-  instance: Instance;
-  /** Shared by the workloads of this cluster */
-  generator: WarmGenerator;
-  warmupMs: number;
-  measureMs: number;
-  /** Of the workloads that count keys: 1, or less for a short look */
-  scale: number;
+  /** The name of the contender. */
+  readonly name: string;
+  readonly contender: Contender;
+  readonly instance: Instance;
+  /** The load generator, which the workloads of this cluster share. */
+  readonly generator: WarmGenerator;
+  readonly warmupMs: number;
+  readonly measureMs: number;
+  /** The size factor of the workloads that count keys: 1, or less for a quick run. */
+  readonly scale: number;
 }
 
 export interface Workload {
-  /** For `--workloads` */
-  name: string;
-  /** Its name in the report */
-  about: string;
-  /** The figures for the overview */
-  compared: readonly [FigureName, ...FigureName[]];
-  /** Workloads with the same word here share one cluster */
-  cluster: string;
-  phase: (typeof PHASES)[number];
-  run: (trial: Trial) => Promise<Figures>;
-  /** Of the cluster, if not three */
-  nodes?: number;
-  /** Of a steady one */
-  order?: Partial<Order>;
-  /** It measures the throughput of a warm cluster (take-turns.ts) */
-  isSteady?: boolean;
-  /** Its servers run under contenders/delay-fsync.c */
-  canDelayFsync?: boolean;
+  /** The name for `--workloads`. */
+  readonly name: string;
+  /** The name in the report. */
+  readonly about: string;
+  /** The figures for the overview. */
+  readonly compared: readonly [FigureName, ...FigureName[]];
+  /** Workloads with the same value here share one cluster. */
+  readonly cluster: string;
+  readonly phase: (typeof PHASES)[number];
+  /** Returns figures by the names in figure-names.ts. */
+  readonly run: (trial: Trial) => Promise<Figures>;
+  /** The number of nodes. The default is 3. */
+  readonly nodes?: number;
+  /** The load of a steady workload. */
+  readonly order?: Partial<Order>;
+  /** Whether the workload measures the throughput of a warm cluster (take-turns.ts). */
+  readonly isSteady?: boolean;
+  /** Whether the servers run under contenders/delay-fsync.c. */
+  readonly canDelayFsync?: boolean;
+  /** Whether etcd runs with Quorate's default heartbeat interval and election timeout. */
+  readonly hasQuorateTimeouts?: boolean;
+  /** The same workload without mTLS and RBAC. Set only if the cluster uses them. */
+  readonly plain?: Workload;
+  readonly onlyQuorate?: true;
+  /** The workload that measures the same for etcd, and is not run a second time. */
+  readonly forEtcd?: string;
   /**
-   * Etcd runs with Quorate's default heartbeat interval and election
-   * timeout
+   * Set if the figure does not depend on speed, so all contenders run the workload together, and only once.
    */
-  hasQuorateTimeouts?: boolean;
-  /** Set if the cluster uses mTLS and RBAC: the same workload without them */
-  plain?: Workload;
-  onlyQuorate?: true;
-  /** The workload that measures the same for etcd, and is not run a second time */
-  forEtcd?: string;
-  /**
-   * Its figure does not depend on speed, so all contenders run it together, and
-   * only once
-   */
-  isRunOnce?: true;
+  readonly isRunOnce?: true;
 }
 
 /**
@@ -261,15 +255,15 @@ export const WORKLOADS: readonly Workload[] = [
   })),
 ];
 
-export function inPhaseOrder(workloads: readonly Workload[]) {
+export function inPhaseOrder(workloads: readonly Workload[]): Workload[] {
   return workloads.toSorted((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
 }
 
-export function isSupported({ onlyQuorate }: Workload, { checkout }: Trial['contender']) {
+export function isSupported({ onlyQuorate }: Workload, { checkout }: Contender): boolean {
   return onlyQuorate !== true || checkout !== undefined;
 }
 
-function steady(name: string, about: string, order: Parameters<typeof requests>[0]): Workload {
+function steady(name: string, about: string, order: RequestsOrder): Workload {
   const kind = order.operation === undefined ? 'puts' : 'gets';
   const phase = order.outstanding === 1 ? (`single ${kind}` as const) : kind;
   return {
@@ -284,12 +278,12 @@ function steady(name: string, about: string, order: Parameters<typeof requests>[
   };
 }
 
-function ofQueue(name: string, about: string, workers: Parameters<typeof jobs>[0]): Workload {
+function ofQueue(name: string, about: string, workers: Workers): Workload {
   const compared = ['jobsPerSecond', 'putsPerSecond', 'jobsPerPut'] as const;
   return { name, about, compared, cluster: 'queue', phase: 'new', run: jobs(workers), onlyQuorate: true };
 }
 
-function ofLargeStore(name: string, about: string, size: Parameters<typeof largeStore>[0]): Workload {
+function ofLargeStore(name: string, about: string, size: StoreSize): Workload {
   const compared = ['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds'] as const;
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
 }

@@ -1,12 +1,17 @@
 /** The certificates of a secured cluster. Both systems use the same kind, from `quorate certs`. */
 import { readFileSync } from 'node:fs';
-import type { RequestOptions } from 'node:https';
-import { get } from 'node:https';
+import { get, type RequestOptions } from 'node:https';
 import path from 'node:path';
 
 import { run } from '../../../test/support/engine/command.ts';
 import { commandLineOf, THIS_CHECKOUT } from '../checkout.ts';
 import type { Place } from './servers.ts';
+
+export interface TlsFiles<T> {
+  readonly ca: T;
+  readonly cert: T;
+  readonly key: T;
+}
 
 /** The user that generates the load. Its role can read and write the keys with `PERMITTED_PREFIX`. */
 export const USER = 'bench';
@@ -17,19 +22,19 @@ export const FORBIDDEN_KEY = 100_000_000_000;
 const TIMEOUT_MS = 30_000;
 
 /** Creates a subdirectory of `dir` for each node, for `root` and for `USER`. */
-export async function issueCertificates(dir: string, nodes: readonly Place[]) {
+export async function issueCertificates(dir: string, nodes: readonly Place[]): Promise<void> {
   const peers = nodes.map(({ id, ports }) => `${id}=127.0.0.1:${ports[1]}`).join(',');
   const args = ['certs', `--dir=${dir}`, `--peers=${peers}`, `--clients=${USER}`];
   await run(process.execPath, [commandLineOf(THIS_CHECKOUT), ...args], { timeoutMs: TIMEOUT_MS });
 }
 
 /** Returns the paths of the files in the directory of a node or user. */
-export function tlsFilesIn(dir: string) {
+export function tlsFilesIn(dir: string): TlsFiles<string> {
   return { ca: path.join(dir, 'ca.crt'), cert: path.join(dir, 'tls.crt'), key: path.join(dir, 'tls.key') };
 }
 
 /** Returns the contents of those files. */
-export function readTlsFiles(dir: string) {
+export function readTlsFiles(dir: string): TlsFiles<Buffer> {
   const { ca, cert, key } = tlsFilesIn(dir);
   return { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
 }

@@ -6,9 +6,8 @@ import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
 import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.ts';
 import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.ts';
-import type { Backups, Instance } from './list.ts';
-import type { Place, Servers } from './servers.ts';
-import { COMMAND_TIMEOUT_MS, launchServers } from './servers.ts';
+import type { Backups, Instance, StartOptions } from './list.ts';
+import { COMMAND_TIMEOUT_MS, launchServers, type Place, type Servers } from './servers.ts';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
@@ -30,7 +29,7 @@ export async function etcdGenerator(): Promise<readonly string[]> {
 export async function startEtcd(
   program: string,
   nodes: number,
-  { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false } = {},
+  { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false }: Partial<StartOptions> = {},
 ): Promise<Instance> {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
   const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, canDelayFsync, isSecured };
@@ -119,7 +118,7 @@ function tlsFlagsOf({ tlsDir, ports }: Place) {
 
 /**
  * Administers a secured cluster with `etcdctl`, because the JSON gateway does not accept certificate logins.
- * @param tls the directory of `root`
+ * `tls` is the directory with the certificate of `root`.
  */
 function rootClient(etcdctl: string, tls: string) {
   const { ca, cert, key } = tlsFilesIn(tls);

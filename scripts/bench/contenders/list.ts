@@ -1,89 +1,79 @@
-/**
- * The systems that are measured. `start` starts a fresh instance on this machine, with durable settings.
- */
-
+/** The systems that are measured. */
 import type { Etcd } from '../../../test/support/programs/newest-etcd.ts';
 import { etcdGenerator, startEtcd } from './etcd.ts';
 import { startQuorate } from './quorate.ts';
 
 export interface Server {
-  id: string;
-  pid: number;
-  dataDir: string;
-  /** On which it listens, beginning with those for clients and peers */
-  ports?: readonly number[];
-  /** Again, after it ended */
-  launch: () => void;
-  kill9: () => Promise<unknown>;
-  /** With SIGTERM */
-  stop: () => Promise<unknown>;
-  /** With SIGSTOP */
-  pause: () => void;
-  resume: () => void;
+  readonly id: string;
+  readonly pid: number;
+  readonly dataDir: string;
+  /** The ports on which the server listens, beginning with those for clients and peers. */
+  readonly ports?: readonly number[];
+  /** Starts the server again after it has exited. */
+  readonly launch: () => void;
+  readonly kill9: () => Promise<unknown>;
+  /** Stops the server with SIGTERM. */
+  readonly stop: () => Promise<unknown>;
+  /** Pauses the server with SIGSTOP. */
+  readonly pause: () => void;
+  readonly resume: () => void;
 }
 
 export interface Instance {
-  servers: readonly Server[];
-  /** Waits for one */
-  leader: () => Promise<Server>;
-  /** For clients */
-  addressOf: (server: Server) => string;
+  readonly servers: readonly Server[];
+  /** Waits until there is a leader, and returns it. */
+  readonly leader: () => Promise<Server>;
+  /** Returns the server's address for clients. */
+  readonly addressOf: (server: Server) => string;
+  /** Returns whether the server's local state has the key. May reject while the server does not respond. */
+  readonly holds: (server: Server, key: string) => Promise<boolean>;
+  /** Returns the current term, which grows with every election. */
+  readonly term?: () => Promise<number>;
   /**
-   * Asks that one server alone; may reject
-   * while it does not answer
+   * Renews one lease until the returned function is called. That function returns whether the lease is still
+   * alive.
    */
-  holds: (server: Server, key: string) => Promise<boolean>;
-  /** Grows with every election */
-  term?: () => Promise<number>;
+  readonly keepLease?: (ttlMs: number) => Promise<() => Promise<boolean>>;
+  /** Compacts and defragments a store that does neither by default. */
+  readonly compact?: (server: Server, retainedRevisions: number) => Promise<void>;
+  readonly backups?: Backups;
+  readonly members?: Members;
   /**
-   * Renews one lease until the
-   * returned function is called, which tells whether the lease is still alive
+   * The directory with the load generator's certificate, if the cluster is secured. Such a cluster supports
+   * only the functions `leader`, `addressOf` and `stop`.
    */
-  keepLease?: (ttlMs: number) => Promise<() => Promise<boolean>>;
-  /**
-   * Compacts and defragments
-   * a store that does neither by default
-   */
-  compact?: (server: Server, retainedRevisions: number) => Promise<void>;
-  backups?: Backups;
-  members?: Members;
-  /**
-   * The directory with the load generator's certificate, if the cluster is
-   * secured. Of the functions, such a cluster supports only `leader`, `addressOf` and `stop`
-   */
-  tls?: string | undefined;
-  stop: () => Promise<void>;
+  readonly tls?: string | undefined;
+  readonly stop: () => Promise<void>;
 }
 
-/** Made with the contender's own command line */
+/** Saves and restores backups with the contender's own command line. */
 export interface Backups {
-  save: (server: Server, file: string) => Promise<unknown>;
-  /**
-   * Creates the data directory of a
-   * cluster's only node
-   */
-  restore: (server: Server, file: string) => Promise<unknown>;
+  readonly save: (server: Server, file: string) => Promise<unknown>;
+  /** Creates the data directory of a cluster's only node. */
+  readonly restore: (server: Server, file: string) => Promise<unknown>;
 }
 
 export interface Members {
-  /** Asks that server; may reject while it is starting */
-  isVoter: (server: Server) => Promise<boolean>;
-  /** Starts an erased node by the documented procedure */
-  replace: (server: Server) => Promise<void>;
+  /** Returns whether the server reports itself as a voter. May reject while it is starting. */
+  readonly isVoter: (server: Server) => Promise<boolean>;
+  /** Starts an erased node by the documented procedure. */
+  readonly replace: (server: Server) => Promise<void>;
 }
 
-export type StartOptions = { canDelayFsync: boolean; hasQuorateTimeouts: boolean; isSecured: boolean };
+export interface StartOptions {
+  readonly canDelayFsync: boolean;
+  readonly hasQuorateTimeouts: boolean;
+  readonly isSecured: boolean;
+}
 
 export interface Contender {
-  about: string;
-  start: (nodes: number, options?: StartOptions) => Promise<Instance>;
-  /** Of Quorate, whose SDK and command line are used */
-  checkout?: string;
-  /**
-   * The command of a load generator of its own,
-   * instead of load.ts
-   */
-  generator?: () => Promise<readonly string[]>;
+  readonly about: string;
+  /** Starts a fresh instance on this machine, with durable settings. */
+  readonly start: (nodes: number, options?: StartOptions) => Promise<Instance>;
+  /** The checkout of Quorate whose SDK and command line are used. */
+  readonly checkout?: string;
+  /** Returns the command of the contender's own load generator, which replaces load.ts. */
+  readonly generator?: () => Promise<readonly string[]>;
 }
 
 export function quorateIn(checkout: string, about: string): Contender {

@@ -11,27 +11,28 @@ import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.ts';
 import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.ts';
 import type { Backups, Instance } from './list.ts';
-import type { Place, Servers } from './servers.ts';
-import { COMMAND_TIMEOUT_MS, launchServers } from './servers.ts';
+import { COMMAND_TIMEOUT_MS, launchServers, type Place, type Servers } from './servers.ts';
 
-export type QuorateInstance = Instance & {
-  term: () => Promise<number>;
-  inspectorOf: (server: { id: string }) => string;
-  warnings: () => readonly string[];
-};
+export interface QuorateInstance extends Instance {
+  readonly term: () => Promise<number>;
+  /** Returns the address of the inspector of a node that was started with `--inspect`. */
+  readonly inspectorOf: (server: { id: string }) => string;
+  /** Returns the warnings in the nodes' logs. */
+  readonly warnings: () => readonly string[];
+}
 
 export interface Options {
-  nodes?: number;
-  /** A built one; this tree by default */
-  checkout?: string;
-  /** Another program than the command line of the checkout */
-  main?: string;
-  /** More variables */
-  env?: Readonly<Record<string, string>>;
-  /** See delay-fsync.ts */
-  canDelayFsync?: boolean;
-  /** Whether it requires mTLS and enforces RBAC */
-  isSecured?: boolean;
+  readonly nodes?: number;
+  /** A built checkout. The default is this tree. */
+  readonly checkout?: string;
+  /** The program to run instead of the checkout's command line. */
+  readonly main?: string;
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Whether `setFsyncDelay` of delay-fsync.ts affects the nodes. */
+  readonly canDelayFsync?: boolean;
+  /** Whether the cluster requires mTLS and enforces RBAC. */
+  readonly isSecured?: boolean;
 }
 
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -91,9 +92,7 @@ export async function startQuorate({
     },
     tls: cluster.tlsOf(USER),
     stop: () => cluster.dispose(),
-    /** Warnings in the nodes' logs. */
     warnings: () => servers.flatMap(({ log }) => log.filter((line) => line.startsWith('{"level":'))),
-    /** The address of the inspector of a node that was started with `--inspect`. */
     inspectorOf(server) {
       const line = cluster.server(server).log.find((each) => each.startsWith('Debugger listening on '));
       return line?.replace('Debugger listening on ', '') ?? '';
@@ -114,7 +113,7 @@ function flagsOf({ id, dataDir, tlsDir, ports }: Place, all: readonly Place[], i
   return [...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]), ...security];
 }
 
-/** @param tls the directory of `root` */
+/** Grants `USER` its role. `tls` is the directory with the certificate of `root`. */
 async function enableRbac(main: string, address: string, tls: string) {
   const file = path.join(tls, 'access-rules');
   await writeFile(file, `role load readwrite ${PERMITTED_PREFIX}*\nuser ${USER} role load\n`);
@@ -142,10 +141,7 @@ function backupsOf(main: string, cluster: Servers): Backups {
   };
 }
 
-/**
- * Returns false also if the node does not respond.
- * @param tls the directory with a certificate
- */
+/** Returns false also if the node does not respond. `tls` is a directory with a client certificate. */
 async function isOk(address: string, route: string, tls?: string) {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {

@@ -4,36 +4,48 @@ import path from 'node:path';
 
 import { freePorts } from '../../../test/support/harness/free-ports.ts';
 import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
-import type { Command } from '../../../test/support/harness/supervised-process.ts';
-import { SupervisedProcess } from '../../../test/support/harness/supervised-process.ts';
+import { type Command, SupervisedProcess } from '../../../test/support/harness/supervised-process.ts';
 import { issueCertificates } from './certificates.ts';
 import { withFsyncDelay } from './delay-fsync.ts';
 
-/** Where one server lives */
+/** The ID, directories and ports of one server. */
 export interface Place {
-  id: string;
-  dataDir: string;
-  /** Its certificates, if the cluster is secured */
-  tlsDir: string;
-  /** Free ports, as many as requested */
-  ports: readonly number[];
+  readonly id: string;
+  readonly dataDir: string;
+  /** The directory with the server's certificates, if the cluster is secured. */
+  readonly tlsDir: string;
+  /** Free ports, as many as requested. */
+  readonly ports: readonly number[];
 }
 
-export type Servers = Awaited<ReturnType<typeof launchServers>>;
+export interface Layout {
+  readonly servers: number;
+  readonly portsEach: number;
+  readonly canDelayFsync?: boolean;
+  readonly isSecured?: boolean;
+}
+
+export type ServerProcess = SupervisedProcess &
+  Place & { readonly launch: (...moreArgs: readonly string[]) => void };
+
+export interface Servers {
+  readonly servers: readonly ServerProcess[];
+  /** Returns the directory with a user's certificate, if the cluster is secured. */
+  tlsOf(user: string): string | undefined;
+  server(server: { id: string }): ServerProcess;
+  /** Waits for `ready`. If it fails, cleans up and throws the servers' output. */
+  whenReady(ready: () => Promise<unknown>): Promise<void>;
+  dispose(): Promise<void>;
+}
 
 /** The time after which a backup or restore counts as failed, so that the run continues. */
 export const COMMAND_TIMEOUT_MS = 180_000;
 
 /** Starts the processes without waiting until they are ready. */
 export async function launchServers(
-  {
-    servers: count,
-    portsEach,
-    canDelayFsync = false,
-    isSecured = false,
-  }: { servers: number; portsEach: number; canDelayFsync?: boolean; isSecured?: boolean },
+  { servers: count, portsEach, canDelayFsync = false, isSecured = false }: Layout,
   commandOf: (place: Place, all: readonly Place[]) => Command | Promise<Command>,
-) {
+): Promise<Servers> {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
   const certs = path.join(group.dir, 'certs');
@@ -58,15 +70,13 @@ export async function launchServers(
   for (const server of servers) server.launch();
   return {
     servers,
-    /** Returns the directory with a user's certificate, if the cluster is secured. */
-    tlsOf: (user: string) => (isSecured ? path.join(certs, user) : undefined),
-    server({ id }: { id: string }) {
+    tlsOf: (user) => (isSecured ? path.join(certs, user) : undefined),
+    server({ id }) {
       const found = servers.find((server) => server.id === id);
       if (found === undefined) throw new Error(`no server ${id}`);
       return found;
     },
-    /** Waits for `ready`. If it fails, cleans up and throws the servers' output. */
-    async whenReady(ready: () => Promise<unknown>) {
+    async whenReady(ready) {
       try {
         await ready();
       } catch (error) {

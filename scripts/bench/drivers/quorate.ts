@@ -1,14 +1,10 @@
 import type { Watch } from 'quorate-kv';
 
 import { sdkOf, THIS_CHECKOUT } from '../checkout.ts';
-import type { OpenDriver } from '../load.ts';
+import type { Driver } from '../load.ts';
 
 /** Uses the public SDK, like any other program. */
-export async function open(
-  targets: Parameters<OpenDriver>[0],
-  checkout: Parameters<OpenDriver>[1],
-  tls: Parameters<OpenDriver>[2],
-): ReturnType<OpenDriver> {
+export async function open(targets: readonly string[], checkout?: string, tls?: string): Promise<Driver> {
   const { connect } = await sdkOf(checkout ?? THIS_CHECKOUT);
   const db = await connect(`quorate://${targets.join(',')}`, { tls });
   const watching: Promise<void>[] = [];

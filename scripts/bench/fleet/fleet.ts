@@ -4,9 +4,10 @@
  * etcd-process.go implement both roles. A process takes its order as an argument, and prints its status as a
  * JSON line whenever it has changed. The observer reads the number of each change from its standard input.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -15,48 +16,48 @@ import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
 import { epochMs } from '../generator.ts';
 
 export interface Order {
-  role: 'clients' | 'observer';
-  targets: readonly string[];
-  /** When each client starts, relative to the start of the process */
-  startsMs: readonly number[];
-  ttlMs: number;
-  /** Of Quorate, whose SDK is used */
-  checkout?: string | undefined;
-  /** Directory with a client certificate. Not in Go */
-  tls?: string | undefined;
-  /** The process opens its inspector. Not in Go */
-  isInspected?: boolean | undefined;
+  readonly role: 'clients' | 'observer';
+  readonly targets: readonly string[];
+  /** The time at which each client starts, relative to the start of the process. */
+  readonly startsMs: readonly number[];
+  readonly ttlMs: number;
+  /** The checkout of Quorate whose SDK is used. */
+  readonly checkout?: string | undefined;
+  /** A directory with a client certificate. Not supported in Go. */
+  readonly tls?: string | undefined;
+  /** Whether the process opens its inspector. Not supported in Go. */
+  readonly isInspected?: boolean | undefined;
 }
 
 export interface Status {
-  /** Clients whose watch has started */
+  /** The number of clients whose watch has started. */
   watching: number;
-  /** Possible losses of a registration that the clients have reported */
+  /** The number of possible losses of a registration that the clients have reported. */
   losses: number;
-  /** Keys that exist, according to the observer */
+  /** The number of keys that exist, according to the observer. */
   registered: number;
-  /** Deletions of registrations that the observer has seen */
+  /** The number of deleted registrations that the observer has seen. */
   deleted: number;
-  /**
-   * Number of the newest change that a client has received, or that the observer has
-   * written
-   */
+  /** The number of the newest change that a client has received, or that the observer has written. */
   change: number;
-  /** Clients that have received that change */
+  /** The number of clients that have received that change. */
   reached: number;
-  /**
-   * When the last of them received it, or the write was acknowledged; see
-   * `epochMs`
-   */
+  /** The time at which the last of them received it, or the write was acknowledged. See `epochMs`. */
   changedAt: number;
   inspectorUrl?: string;
 }
 
-export type Options = Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> & {
-  clients: number;
-  client: 'sdk' | 'go';
-  sdkProcesses?: number;
-};
+export interface Options extends Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> {
+  readonly clients: number;
+  readonly client: 'sdk' | 'go';
+  readonly sdkProcesses?: number;
+}
+
+export interface ChangeResult {
+  readonly writtenMs: number;
+  readonly reachedMs: number;
+  readonly missed: number;
+}
 
 export const TTL_MS = 10_000;
 /** Time after a fault within which a lease that is no longer renewed expires: its TTL plus an election. */
@@ -73,9 +74,10 @@ const POLL_MS = 50;
 let goProgram: Promise<string> | undefined;
 
 export class Fleet {
-  readonly size;
-  /** The processes of the clients. */ readonly processes: readonly FleetProcess[];
-  readonly observer;
+  readonly size: number;
+  /** The processes of the clients. */
+  readonly processes: readonly FleetProcess[];
+  readonly observer: FleetProcess;
   #change = 0;
 
   constructor(size: number, observer: FleetProcess, processes: readonly FleetProcess[]) {
@@ -88,7 +90,7 @@ export class Fleet {
   static async run<T>(
     { clients, client, sdkProcesses = 2, ...options }: Options,
     use: (fleet: Fleet) => Promise<T>,
-  ) {
+  ): Promise<T> {
     const command =
       client === 'go'
         ? [await (goProgram ??= buildGoProgram(GO_SOURCE))]
@@ -118,12 +120,12 @@ export class Fleet {
   }
 
   /** Possible losses that the clients have reported so far. */
-  get losses() {
+  get losses(): number {
     return this.#sum(({ losses }) => losses);
   }
 
   /** Registrations that the cluster has deleted so far. */
-  get deleted() {
+  get deleted(): number {
     return this.observer.status.deleted;
   }
 
@@ -131,7 +133,7 @@ export class Fleet {
    * Waits until all clients watch and are registered. A timeout only warns, so that an overloaded fleet is
    * measured too.
    */
-  async settle(timeoutMs = SETTLE_TIMEOUT_MS) {
+  async settle(timeoutMs = SETTLE_TIMEOUT_MS): Promise<void> {
     const watching = () => this.#sum((status) => status.watching);
     const registered = () => this.observer.status.registered;
     if (await until(() => watching() === this.size && registered() === this.size, timeoutMs)) return;
@@ -141,12 +143,11 @@ export class Fleet {
   }
 
   /**
-   * Changes the shared key. Returns the times from `since` until the write was acknowledged and until every
-   * client had received it. Each is `timeoutMs` if that did not happen in time; `missed` then counts the
-   * remaining clients.
-   * @param since see `epochMs`
+   * Changes the shared key. Returns the times from `since`, a value of `epochMs`, until the write was
+   * acknowledged and until every client had received it. Each is `timeoutMs` if that did not happen in time;
+   * `missed` then counts the remaining clients.
    */
-  async change(since: number, timeoutMs: number) {
+  async change(since: number, timeoutMs: number): Promise<ChangeResult> {
     this.#change += 1;
     const number = this.#change;
     this.observer.send(String(number));
@@ -167,8 +168,8 @@ export class Fleet {
 }
 
 class FleetProcess {
-  #child;
-  #closed;
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
+  readonly #closed: Promise<unknown>;
   #status: Status = {
     watching: 0,
     losses: 0,
@@ -189,7 +190,7 @@ class FleetProcess {
     });
   }
 
-  get pid() {
+  get pid(): number {
     return Number(this.#child.pid);
   }
 
@@ -197,17 +198,17 @@ class FleetProcess {
    * The newest status. Throws if the process has exited, because its counts would look like those of a
    * healthy fleet.
    */
-  get status() {
+  get status(): Readonly<Status> {
     const exit = this.#child.exitCode ?? this.#child.signalCode;
     if (exit !== null) throw new Error(`a process of the fleet exited with ${exit}`);
     return this.#status;
   }
 
-  send(line: string) {
+  send(line: string): void {
     this.#child.stdin.write(`${line}\n`);
   }
 
-  async kill() {
+  async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.#closed;
   }

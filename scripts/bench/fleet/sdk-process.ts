@@ -88,7 +88,7 @@ function countChange(change: number) {
 
 async function watchRegistrations() {
   const db = await connectToAll();
-  const keys = new Set();
+  const keys = new Set<string>();
   for await (const { events } of db.watch({ prefix: PREFIX }, { from: 'snapshot' })) {
     for (const { type, key } of events) {
       if (type === 'put') keys.add(key);

@@ -3,20 +3,16 @@
  */
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import type { Instance, Server } from '../contenders/list.ts';
+import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
 import { diskMib, peakRssMib } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 
 export const MISSED_PUTS = 100_000;
 export const WAIT_TIMEOUT_MS = 90_000;
 
-export async function catchUp({
-  contender,
-  name,
-  instance,
-  scale,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function catchUp({ contender, name, instance, scale }: Trial): Promise<Figures> {
   const leader = await instance.leader();
   const follower = instance.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');
@@ -30,7 +26,7 @@ export async function catchUp({
   return { caughtUpMs, followerRssMib, diskMib: await diskMib(follower.dataDir) };
 }
 
-export async function startAndAwaitKey(instance: Instance, server: Server, key: string) {
+export async function startAndAwaitKey(instance: Instance, server: Server, key: string): Promise<number> {
   const launchedAt = performance.now();
   server.launch();
   await waitFor(

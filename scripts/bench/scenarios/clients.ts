@@ -9,7 +9,7 @@ export async function withClients(
   { contender: { checkout }, instance }: Trial,
   count: number,
   use: (dbs: readonly Db[]) => Promise<Figures>,
-) {
+): Promise<Figures> {
   if (checkout === undefined) throw new Error('this contender is not Quorate');
   const { connect } = await sdkOf(checkout);
   const url = `quorate://${instance.addressOf(await instance.leader())}`;

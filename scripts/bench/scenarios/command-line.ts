@@ -2,21 +2,19 @@
 import { run } from '../../../test/support/engine/command.ts';
 import { median } from '../../../test/support/trials/figures.ts';
 import { commandLineOf } from '../checkout.ts';
+import type { Figures } from '../figure-names.ts';
 import { keyOf } from '../keys.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 
 const RUNS = 3;
 /** Prints the user and system time of a command in seconds. Node.js cannot read these for a child. */
 const TIMED = 'TIMEFORMAT="%3U %3S"; { time "$@" >/dev/null; } 2>&1';
 
-export async function commandLine({
-  contender: { checkout },
-  instance,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function commandLine({ contender: { checkout }, instance }: Trial): Promise<Figures> {
   if (checkout === undefined) throw new Error('this contender is not Quorate');
   const endpoints = instance.servers.map((server) => instance.addressOf(server)).join(',');
-  const empty = [];
-  const get = [];
+  const empty: number[] = [];
+  const get: number[] = [];
   for (let turn = 0; turn < RUNS; turn += 1) {
     empty.push(await cpuMsOf(['/dev/null']));
     get.push(await cpuMsOf([commandLineOf(checkout), 'get', keyOf(0), '--endpoints', endpoints]));
@@ -24,7 +22,7 @@ export async function commandLine({
   return { timesEmpty: median(get) / median(empty), commandCpuMs: median(get), emptyCpuMs: median(empty) };
 }
 
-/** @param args of Node.js */
+/** Returns the CPU time of Node.js when it runs with these arguments. */
 async function cpuMsOf(args: readonly string[]) {
   const printed = await run('bash', ['-c', TIMED, 'bash', process.execPath, ...args], {
     env: { LC_ALL: 'C' },

@@ -5,18 +5,19 @@
  */
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import type { Server } from '../contenders/list.ts';
+import type { Figures } from '../figure-names.ts';
 import { epochMs, generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
-import type { Trial, Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 
-export interface Fault {
-  inject: (leader: Server) => Promise<unknown>;
-  repair: (leader: Server) => void;
+interface Fault {
+  readonly inject: (leader: Server) => Promise<unknown>;
+  readonly repair: (leader: Server) => void;
   /**
-   * Differs between the faults, so that a node has a key only after it has caught
-   * up
+   * The first key to write. It differs between the faults, so that a node has a key only after it has caught
+   * up.
    */
-  firstKey: number;
+  readonly firstKey: number;
 }
 
 const PER_SECOND = 200;
@@ -36,7 +37,7 @@ const FREEZE: Fault = {
 };
 const FIRST_KEY_OF_STOP = 3_000_000;
 
-export async function failover(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function failover(trial: Trial): Promise<Figures> {
   const killMs = await afterFault(trial, KILL);
   const freezeMs = await afterFault(trial, FREEZE);
   return { killMs, freezeMs, stopMs: await afterStop(trial) };

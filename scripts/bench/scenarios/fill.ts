@@ -8,7 +8,7 @@ const BATCH_KEYS = 100_000;
 const MAX_ATTEMPTS = 3;
 
 /** Writes the first `count` keys, so that gets find a value and puts replace one. */
-export async function fill(trial: Trial, count: number) {
+export async function fill(trial: Trial, count: number): Promise<void> {
   for (let firstKey = 0; firstKey < count; firstKey += BATCH_KEYS) {
     for (let attempt = 1; ; attempt += 1) {
       const { result } = await writeBatch(trial, firstKey, Math.min(BATCH_KEYS, count - firstKey));

@@ -2,21 +2,17 @@
  * Writes a million new keys in ten parts. Compares the speed of the last part with the first, and measures
  * memory and disk.
  */
+import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
 import { diskMib, peakRssMib } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 import { startAndAwaitKey } from './catch-up.ts';
 
 const KEYS = 1_000_000;
 const PARTS = 10;
 
-export async function growth({
-  contender,
-  name,
-  instance,
-  scale,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function growth({ contender, name, instance, scale }: Trial): Promise<Figures> {
   const leader = await instance.leader();
   const follower = instance.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');

@@ -1,8 +1,14 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import type { Figures } from '../figure-names.ts';
 import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
+
+interface Usage {
+  readonly idleCpuMs: number;
+  readonly rssMib: number;
+}
 
 const AFTER_START_MS = 3_000;
 const IDLE_MS = 10_000;
@@ -19,10 +25,10 @@ const LEASE_TTL_MS = 20_000;
 const SETTLE_MS = 3_000;
 
 /** Waits until the work that a load leaves behind has ended, and then measures a new window. */
-export async function idle({ instance, scale }: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function idle({ instance, scale }: Trial): Promise<Figures> {
   const pids = instance.servers.map((server) => server.pid);
   const begunAt = performance.now();
-  const samples = [];
+  const samples: Usage[] = [];
   while (samples.length < MAX_SAMPLES && !hasSettled(samples)) {
     samples.push(await usageOf(pids, SAMPLE_MS * scale));
   }
@@ -33,8 +39,8 @@ export async function idle({ instance, scale }: Parameters<Workload['run']>[0]):
   return { ...usage, anonymousMib: Math.max(...pids.map(anonymousRssMib)), settleSeconds };
 }
 
-function hasSettled(samples: readonly { idleCpuMs: number; rssMib: number }[]) {
-  const ratioOf = (name: 'idleCpuMs' | 'rssMib') => {
+function hasSettled(samples: readonly Usage[]) {
+  const ratioOf = (name: keyof Usage) => {
     const values = samples.slice(-STABLE_SAMPLES).map((sample) => sample[name]);
     return Math.max(...values) / Math.min(...values);
   };
@@ -45,7 +51,7 @@ function hasSettled(samples: readonly { idleCpuMs: number; rssMib: number }[]) {
   );
 }
 
-async function usageOf(pids: readonly number[], windowMs: number) {
+async function usageOf(pids: readonly number[], windowMs: number): Promise<Usage> {
   resetPeakRss(pids);
   const beforeMs = exactCpuMs(pids);
   const begunAt = performance.now();
@@ -57,18 +63,14 @@ async function usageOf(pids: readonly number[], windowMs: number) {
 }
 
 /** Measures a cluster that has just started, with the cost of that start. */
-export async function idleAfterStart({
-  instance,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function idleAfterStart({ instance }: Trial): Promise<Figures> {
   const pids = instance.servers.map((server) => server.pid);
   const startCpuMs = exactCpuMs(pids);
   return { startCpuMs, ...(await usageOf(pids, AFTER_START_MS)) };
 }
 
 /** Counts the bytes written during one lease's time, and scales them to a day. */
-export async function idleWithLease({
-  instance,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function idleWithLease({ instance }: Trial): Promise<Figures> {
   if (instance.keepLease === undefined) throw new Error('this contender has no leases');
   const pids = instance.servers.map((server) => server.pid);
   const release = await instance.keepLease(LEASE_TTL_MS);

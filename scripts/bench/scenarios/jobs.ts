@@ -10,6 +10,12 @@ import { cpuBetween, readCpu } from '../processes.ts';
 import type { Trial } from '../workloads.ts';
 import { withClients } from './clients.ts';
 
+export interface Workers {
+  readonly clients: number;
+  /** The number of workers in each client. */
+  readonly concurrency: number;
+}
+
 const QUEUE = 'bench';
 /** The payload of each job, and the value of each put. */
 const VALUE = new Uint8Array(randomBytes(256));
@@ -26,13 +32,7 @@ const MAX_PICK_UP_MS = 30_000;
 /**
  * Compares the rate at which workers empty a queue with that of puts, of which each worker has one in flight.
  */
-export function jobs({
-  clients,
-  concurrency,
-}: {
-  clients: number;
-  concurrency: number;
-}): (trial: Trial) => Promise<Figures> {
+export function jobs({ clients, concurrency }: Workers): (trial: Trial) => Promise<Figures> {
   return (trial) =>
     withClients(trial, clients, async (dbs) => {
       let jobsPerSecond = GUESSED_JOBS_PER_SECOND;

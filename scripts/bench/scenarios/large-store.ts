@@ -6,10 +6,15 @@ import { keyOf, putsPerTxn, scattered } from '../keys.ts';
 import type { Workload } from '../workloads.ts';
 import { startAndAwaitKey } from './catch-up.ts';
 
+export interface StoreSize {
+  readonly keys: number;
+  readonly valueBytes: number;
+}
+
 const TXNS_IN_FLIGHT = 8;
 const MIB = 2 ** 20;
 
-export function largeStore({ keys, valueBytes }: { keys: number; valueBytes: number }): Workload['run'] {
+export function largeStore({ keys, valueBytes }: StoreSize): Workload['run'] {
   return async ({ contender, generator, instance, scale }) => {
     const { backups } = instance;
     if (backups === undefined) throw new Error('this contender has no backups');

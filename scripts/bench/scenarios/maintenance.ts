@@ -9,30 +9,40 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { percentile } from '../../../test/support/trials/figures.ts';
 import { ask } from '../contenders/etcd.ts';
-import type { Instance, Server } from '../contenders/list.ts';
+import type { Backups, Instance, Members, Server } from '../contenders/list.ts';
 import { COMMAND_TIMEOUT_MS } from '../contenders/servers.ts';
-import type { Figures } from '../figure-names.ts';
-import { MAINTENANCE_PHASES } from '../figure-names.ts';
+import { type Figures, MAINTENANCE_PHASES } from '../figure-names.ts';
 import { epochMs, generate } from '../generator.ts';
 import type { Call } from '../load.ts';
 import { cpuBetween, readCpu } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 import { fill } from './fill.ts';
 
-export type Cluster = Instance & Required<Pick<Instance, 'backups' | 'members'>>;
+interface Cluster extends Instance {
+  readonly backups: Backups;
+  readonly members: Members;
+}
 
-export type Roles = { leader: Server; follower: Server };
+interface Roles {
+  readonly leader: Server;
+  readonly follower: Server;
+}
 
-export type Phase = (typeof MAINTENANCE_PHASES)[number]['phase'];
+type Phase = (typeof MAINTENANCE_PHASES)[number]['phase'];
 
 /**
- * In milliseconds of the
- * epoch. The procedure ends at `doneAt`, and the pause at `endedAt`
+ * The times of a phase, in milliseconds since the epoch. The procedure ends at `doneAt`, and the pause at
+ * `endedAt`.
  */
-export type Timing = { phase: Phase; begunAt: number; doneAt: number; endedAt: number };
+interface Timing {
+  readonly phase: Phase;
+  readonly begunAt: number;
+  readonly doneAt: number;
+  readonly endedAt: number;
+}
 
 const KEYS = 500_000;
-/** etcd 3.5 truncates its log after this many entries. Until then, a new member would replay the whole log. */
+/** etcd 3.5 truncates its log after this many entries. Until then, a new member would replay all of it. */
 const ETCD_SNAPSHOT_COUNT = 100_000;
 /** The timeout is the default of `etcdctl`. */
 const LOAD = { perSecond: 1_000, operation: 'get', putShare: 0.2, timeoutMs: 5_000 } as const;
@@ -41,7 +51,7 @@ const ETCD_HEALTH_INTERVAL_MS = 5_000;
 /** Lets delayed calls end in their own phase, and keeps etcd's wait out of the next phase. */
 const PAUSE_MS = Math.max(LOAD.timeoutMs, ETCD_HEALTH_INTERVAL_MS) + 1_000;
 
-const PROCEDURES: Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unknown>> = {
+const PROCEDURES: Readonly<Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unknown>>> = {
   steady: () => Promise.resolve(),
   backup: (cluster, { follower }) => cluster.backups.save(follower, `${follower.dataDir}.backup`),
   async followerRestart(cluster, { follower }) {
@@ -63,7 +73,7 @@ const PROCEDURES: Record<Phase, (cluster: Cluster, nodes: Roles) => Promise<unkn
   },
 };
 
-export async function maintenance(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function maintenance(trial: Trial): Promise<Figures> {
   const { contender, name, instance, warmupMs, scale } = trial;
   const { servers, backups, members } = instance;
   if (backups === undefined || members === undefined) throw new Error('this contender has no maintenance');

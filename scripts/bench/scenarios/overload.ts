@@ -1,8 +1,9 @@
 /** Offers five times the load that the cluster can handle, from clients with a timeout of one second. */
+import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
 import type { Order } from '../load.ts';
 import { peakRssMib } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 
 const WARM_UP_MS = 4_000;
 const TIMES = 5;
@@ -18,13 +19,7 @@ const WAIT_TIMEOUT_MS = 60_000;
 /** A second client with a low rate. Its puts show when the cluster has recovered. */
 const STEADY_PER_SECOND = 50;
 
-export async function overload({
-  contender,
-  name,
-  instance,
-  measureMs,
-  scale,
-}: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export async function overload({ contender, name, instance, measureMs, scale }: Trial): Promise<Figures> {
   const leader = await instance.leader();
   const targets = [instance.addressOf(leader)];
   const pids = instance.servers.map((server) => server.pid);

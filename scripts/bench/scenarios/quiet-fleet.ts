@@ -7,17 +7,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { figure } from '../../../test/support/trials/figures.ts';
 import type { Instance, Server } from '../contenders/list.ts';
 import type { Figures } from '../figure-names.ts';
-import { EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
+import { type ChangeResult, EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
 import { epochMs } from '../generator.ts';
 import { cpuBetween, readCpu, watchGibPerDay } from '../processes.ts';
 import type { Trial, Workload } from '../workloads.ts';
 
-export type Phase = { name: 'steady' | 'change' | 'freeze' | 'kill'; leader: Server };
+export interface Phase {
+  readonly name: 'steady' | 'change' | 'freeze' | 'kill';
+  readonly leader: Server;
+}
 
-/**
- * Runs `measure`, for
- * example under a profiler
- */
+/** Runs `measure`, for example under a profiler. */
 export type AroundPhase = <T>(phase: Phase, measure: () => Promise<T>) => Promise<T>;
 
 const CHANGE_TIMEOUT_MS = 30_000;
@@ -51,7 +51,7 @@ export async function measureFleet(
       void fault?.();
       return { name, since, ...(await fleet.change(since, CHANGE_TIMEOUT_MS)) };
     });
-  const log = ({ name, writtenMs, reachedMs, missed }: Awaited<ReturnType<typeof changeAfter>>) => {
+  const log = ({ name, writtenMs, reachedMs, missed }: ChangeResult & Pick<Phase, 'name'>) => {
     const times = `written after ${figure(writtenMs)} ms, received after ${figure(reachedMs)} ms, ${missed} missed`;
     process.stderr.write(
       `  ${name}: ${times}; so far ${fleet.losses} possible losses, ${fleet.deleted} deleted\n`,
@@ -109,7 +109,7 @@ async function steadyCosts(fleet: Fleet, { servers }: Instance, leader: Server, 
   };
 }
 
-/** @param faultAt see `epochMs` */
+/** Waits until a lease that was not renewed after `faultAt`, a value of `epochMs`, has expired. */
 async function untilExpiry(faultAt: number) {
   await sleep(Math.max(0, faultAt + EXPIRY_MS - epochMs()));
 }

@@ -2,14 +2,18 @@
  * A closed loop against the leader, or against all nodes for local reads: the best case for each contender.
  * Some workloads use the followers instead.
  */
-
 import type { Instance, Server } from '../contenders/list.ts';
+import type { Figures } from '../figure-names.ts';
 import { EARLY_MS } from '../generator.ts';
 import type { Order, Result } from '../load.ts';
 import { peakRssMib, resetPeakRss } from '../processes.ts';
 import type { Workload } from '../workloads.ts';
 
-export function requests({ through, ...order }: Partial<Order> & { through?: 'followers' }): Workload['run'] {
+export interface RequestsOrder extends Partial<Order> {
+  readonly through?: 'followers';
+}
+
+export function requests({ through, ...order }: RequestsOrder): Workload['run'] {
   return async ({ contender, generator, instance, warmupMs, measureMs }) => {
     const leader = await instance.leader();
     const followers = instance.servers.filter((server) => server.id !== leader.id);
@@ -55,7 +59,7 @@ export function rssOf(
   servers: readonly Server[],
   figure: 'leaderRssMib' | 'followerRssMib',
   instance: Instance,
-) {
+): Figures {
   const living = servers.filter((server) => instance.servers.includes(server));
   return living.length === 0 ? {} : { [figure]: Math.max(...peakRssMib(living.map((server) => server.pid))) };
 }

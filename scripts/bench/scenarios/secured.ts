@@ -8,7 +8,7 @@ import type { Trial } from '../workloads.ts';
 
 const TIMEOUT_MS = 10_000;
 
-export async function assertSecured({ contender, name, instance }: Trial) {
+export async function assertSecured({ contender, name, instance }: Trial): Promise<void> {
   const { tls } = instance;
   if (tls === undefined) throw new Error('the cluster does not use TLS');
   const leader = await instance.leader();
@@ -29,7 +29,9 @@ export async function assertSecured({ contender, name, instance }: Trial) {
   await assertCertificateRequired(leader.ports?.[0], tls);
 }
 
-/** @param tls the directory with the CA's certificate */
+/**
+ * Checks that the port rejects a client without a certificate. `tls` is a directory with the CA certificate.
+ */
 async function assertCertificateRequired(port: number | undefined, tls: string) {
   const socket = connect({ host: '127.0.0.1', port, ca: readTlsFiles(tls).ca }).resume();
   const outcome = await once(socket, 'close', { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(

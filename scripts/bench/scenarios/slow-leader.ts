@@ -7,8 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { median, percentile } from '../../../test/support/trials/figures.ts';
 import { setFsyncDelay } from '../contenders/delay-fsync.ts';
-import type { Ack } from '../generator.ts';
-import { epochMs, generate } from '../generator.ts';
+import { type Ack, epochMs, generate } from '../generator.ts';
 import type { Workload } from '../workloads.ts';
 
 const PER_SECOND = 30;
@@ -59,7 +58,7 @@ export function slowLeader(delayMs: number): Workload['run'] {
 }
 
 /** Returns -1 if latency does not recover. */
-function firstRecoveredSecond(seconds: readonly number[][], limitMs: number) {
+function firstRecoveredSecond(seconds: readonly (readonly number[])[], limitMs: number) {
   const isFast = seconds.map((each) => median(each) <= limitMs);
   return isFast.findIndex(
     (_, at) => isFast.slice(at, at + RECOVERED_SECONDS).filter(Boolean).length === RECOVERED_SECONDS,

@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from 'quorate-kv';
 
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
+import type { Figures } from '../figure-names.ts';
 import { keyChooser, keyOf } from '../keys.ts';
-import type { Trial, Workload } from '../workloads.ts';
+import type { Trial } from '../workloads.ts';
 import { MISSED_PUTS, startAndAwaitKey, WAIT_TIMEOUT_MS } from './catch-up.ts';
 import { withClients } from './clients.ts';
 
@@ -13,7 +14,7 @@ const PUTS_IN_FLIGHT = 64;
 const VALUES = Array.from({ length: PUTS_IN_FLIGHT }, () => new Uint8Array(randomBytes(256)));
 const LAST_MISSED_KEY = 'last-missed';
 
-export function putsDuringTransfers(trial: Parameters<Workload['run']>[0]): ReturnType<Workload['run']> {
+export function putsDuringTransfers(trial: Trial): Promise<Figures> {
   return withClients(trial, 1, async ([db]) => {
     if (db === undefined) throw new Error('there is no client');
     const stop = new AbortController();
