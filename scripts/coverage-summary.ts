@@ -5,10 +5,10 @@ import path from 'node:path';
 const ROOT = path.resolve(import.meta.dirname, '..');
 const METRICS = ['lines', 'branches', 'functions'] as const;
 
-const {
-  total: _,
-  ...files
-}: Record<string, Record<(typeof METRICS)[number], { total: number; covered: number }>> = JSON.parse(
+type Metric = (typeof METRICS)[number];
+type FileCoverage = Readonly<Record<Metric, { readonly total: number; readonly covered: number }>>;
+
+const { total: _, ...files }: Readonly<Record<string, FileCoverage>> = JSON.parse(
   readFileSync(path.join(ROOT, 'coverage/coverage-summary.json'), 'utf8'),
 );
 
@@ -16,7 +16,7 @@ function directoryOf(file: string) {
   return path.relative(path.join(ROOT, 'src'), file).split(path.sep)[0] ?? '';
 }
 
-function percentOf(directory: string, metric: (typeof METRICS)[number]) {
+function percentOf(directory: string, metric: Metric) {
   let covered = 0;
   let total = 0;
   for (const [file, counts] of Object.entries(files)) {

@@ -15,16 +15,23 @@ import { parseArgs } from 'node:util';
 import { withEngine } from '../test/support/engine/engine.ts';
 import { EngineMissing } from '../test/support/engine/missing.ts';
 import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.ts';
-import type { CapabilityName, Lacks } from '../test/support/suite/capabilities.ts';
-import { CAPABILITIES, missingReason } from '../test/support/suite/capabilities.ts';
-import type { Outcome } from '../test/support/suite/summary.ts';
-import { summarize } from '../test/support/suite/summary.ts';
-import type { Tier } from '../test/support/suite/tiers.ts';
-import { TIERS } from '../test/support/suite/tiers.ts';
+import {
+  CAPABILITIES,
+  type CapabilityName,
+  type Lacks,
+  missingReason,
+} from '../test/support/suite/capabilities.ts';
+import { type Outcome, summarize } from '../test/support/suite/summary.ts';
+import { TIERS, type Tier } from '../test/support/suite/tiers.ts';
 
-export type Env = Readonly<Record<string, string>>;
+type Env = Readonly<Record<string, string>>;
 
-export type Options = { readonly full: boolean; readonly strict: boolean; readonly named: readonly string[] };
+interface Options {
+  readonly full: boolean;
+  readonly strict: boolean;
+  /** The tiers on the command line. Empty if all tiers run. */
+  readonly named: readonly string[];
+}
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 /** The minimum version in `engines.node`. */
@@ -114,7 +121,7 @@ async function runAll({ full, named }: Options): Promise<{ outcomes: readonly Ou
   return { outcomes: [built, ...(await checks), ...outcomes], lacks };
 }
 
-/** @param whole all tiers run */
+/** Builds `dist`. `whole` is true if all tiers run. */
 async function build(whole: boolean) {
   // Otherwise files that were removed from src/ would stay in dist/ and in the package.
   if (whole) await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
@@ -128,7 +135,7 @@ async function checkSources() {
   ];
 }
 
-/** @param args for npm */
+/** Runs npm with `args`, and reports the result under `title`. */
 async function step(title: string, args: readonly string[]) {
   heading(title);
   const outcome = outcomeOf(title, await execute('npm', ['--silent', ...args]));
@@ -206,7 +213,7 @@ function outcomeOf(title: string, code: number): Outcome {
   };
 }
 
-/** @returns its exit code */
+/** Runs a program, and returns its exit code. */
 function execute(program: string, args: readonly string[], env: Env = {}): Promise<number> {
   return new Promise((resolve) => {
     const child = spawn(program, args, {

@@ -1,3 +1,4 @@
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 
@@ -5,8 +6,14 @@ import { Cluster } from '../../test/support/harness/cluster.ts';
 import { freeAddresses } from '../../test/support/harness/free-ports.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
 import { Programs } from './programs.ts';
-import type { Role } from './server.ts';
-import { Server } from './server.ts';
+import { type Role, Server } from './server.ts';
+
+export interface ServersByRole {
+  readonly primary: Server;
+  /** The synchronous standby. */
+  readonly standby: Server;
+  readonly other: Server;
+}
 
 const PROXY_SETTINGS = fileURLToPath(new URL('haproxy.cfg', import.meta.url));
 /** Copies of all data can be made in this time, also on a busy machine. */
@@ -14,11 +21,12 @@ const COMPLETE_TIMEOUT_MS = 120_000;
 
 /** Three nodes of Quorate, three PostgreSQL servers with Patroni, and HAProxy. */
 export class Deployment {
-  readonly store;
-  servers: readonly Server[];
-  /** HOST:PORT that leads to the primary. */ readonly address;
-  #programs;
-  #password;
+  readonly store: Cluster;
+  readonly servers: readonly Server[];
+  /** The HOST:PORT that leads to the primary. */
+  readonly address: string;
+  readonly #programs: Programs;
+  readonly #password: string;
 
   constructor(programs: Programs, store: Cluster, [address = '', ...others]: readonly string[]) {
     this.#programs = programs;
@@ -32,7 +40,7 @@ export class Deployment {
     });
   }
 
-  static async start() {
+  static async start(): Promise<Deployment> {
     const programs = await Programs.prepare();
     const deployment = new Deployment(programs, await Cluster.start(), await freeAddresses(7));
     // This also runs after Ctrl-C and after an error.
@@ -52,7 +60,7 @@ export class Deployment {
   /**
    * Waits until there are a primary other than the given server, a synchronous standby and another standby.
    */
-  async complete(former?: Server) {
+  async complete(former?: Server): Promise<ServersByRole> {
     return await waitFor(
       'a primary with two standbys',
       async () => {
@@ -73,24 +81,24 @@ export class Deployment {
   }
 
   /** Starts `psql` at HAProxy. It exits at the first error. */
-  psql() {
+  psql(): ChildProcessWithoutNullStreams {
     const url = `postgresql://postgres@${this.address}/postgres?connect_timeout=2`;
     const args = ['--no-psqlrc', '--quiet', '--tuples-only', '--no-align', '--set=ON_ERROR_STOP=1', url];
     return this.#programs.start('psql', args, { PGPASSWORD: this.#password });
   }
 
   /** The last lines that the programs have printed. */
-  get printed() {
+  get printed(): string {
     return this.#programs.printed;
   }
 
   /** Resolves when every process has ended and no file is left. */
-  async close() {
+  async close(): Promise<void> {
     this.#end();
     await Promise.all([this.#programs.close(), this.store.dispose()]);
   }
 
-  #end() {
+  #end(): void {
     for (const server of this.servers) server.end();
   }
 }

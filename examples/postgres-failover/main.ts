@@ -1,7 +1,6 @@
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import type { Db } from 'quorate-kv';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import { numberOf } from '../../test/support/number-of.ts';
 import { median } from '../../test/support/trials/figures.ts';
@@ -104,7 +103,7 @@ async function lostRows(writer: Writer) {
   return committed.filter((id) => !found.has(id)).length;
 }
 
-/** @returns a line for each row */
+/** Runs `sql`, and returns a line for each row. */
 async function query(sql: string): Promise<string> {
   const psql = deployment.psql();
   psql.stdin.end(sql);

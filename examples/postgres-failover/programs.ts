@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { chown, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,25 +12,31 @@ import {
 } from '../../test/support/engine/system-packages.ts';
 import { Leftovers } from '../../test/support/harness/leftovers.ts';
 
+/** The user that runs the programs. Empty for the current user. */
+interface User {
+  readonly uid?: number;
+  readonly gid?: number;
+}
+
 const MAX_PRINTED = 3_000;
 
 /**
  * Runs Debian's programs in a temporary directory. They end with this process, and the directory is removed.
  */
 export class Programs {
-  readonly dir;
-  #user;
-  #leftovers = new Leftovers();
+  readonly dir: string;
+  readonly #user: User;
+  readonly #leftovers = new Leftovers();
   /** The last error output of each program. */
-  #printed: Map<string, string> = new Map();
+  readonly #printed = new Map<string, string>();
 
-  constructor(dir: string, user: { uid?: number; gid?: number }) {
+  constructor(dir: string, user: User) {
     this.dir = dir;
     this.#user = user;
     this.#leftovers.addDirectory(dir);
   }
 
-  static async prepare() {
+  static async prepare(): Promise<Programs> {
     const missing = missingOf(POSTGRES_TOOLS);
     if (missing.length > 0) throw new Error(howToInstall(missing));
     const user = unprivilegedUser();
@@ -39,7 +45,11 @@ export class Programs {
     return new Programs(dir, user);
   }
 
-  start(name: string, args: readonly string[], env: Readonly<Record<string, string>>) {
+  start(
+    name: string,
+    args: readonly string[],
+    env: Readonly<Record<string, string>>,
+  ): ChildProcessWithoutNullStreams {
     const child = spawn(findProgram(name) ?? name, args, {
       ...this.#user,
       cwd: this.dir,
@@ -56,12 +66,12 @@ export class Programs {
   }
 
   /** The last lines that the programs have printed. */
-  get printed() {
+  get printed(): string {
     return [...this.#printed].map(([name, text]) => `--- ${name}\n${text}`).join('\n');
   }
 
   /** Resolves when all programs have ended and the directory is removed. */
-  async close() {
+  async close(): Promise<void> {
     await this.#leftovers.close();
   }
 }

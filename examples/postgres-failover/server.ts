@@ -11,45 +11,39 @@ import type { Programs } from './programs.ts';
 
 export type Role = 'leader' | 'sync_standby' | 'replica';
 
-/** A server's state as Patroni reports it */
+/** A server's state as Patroni reports it. */
 export interface Member {
-  name: string;
-  role: Role;
-  state: string;
-  /** Increases with each promotion */
-  timeline: number;
+  readonly name: string;
+  readonly role: Role;
+  readonly state: string;
+  /** Increases with each promotion. */
+  readonly timeline: number;
+}
+
+export interface ServerOptions {
+  readonly name: string;
+  readonly address: string;
+  readonly api: string;
+  readonly stores: readonly string[];
+  readonly password: string;
+  readonly storeLogin?: { readonly user: string; readonly password: string };
 }
 
 const SETTINGS = fileURLToPath(new URL('patroni.yml', import.meta.url));
 
 /** A PostgreSQL server and its Patroni, which together stand for one machine. */
 export class Server {
-  readonly name;
-  /** HOST:PORT of PostgreSQL */ readonly address;
-  /** HOST:PORT of Patroni */ readonly api;
-  #programs;
-  #env;
-  #data;
+  readonly name: string;
+  /** The HOST:PORT of PostgreSQL. */
+  readonly address: string;
+  /** The HOST:PORT of Patroni. */
+  readonly api: string;
+  readonly #programs: Programs;
+  readonly #env: Readonly<Record<string, string>>;
+  readonly #data: string;
   #patroni: ChildProcess | null = null;
 
-  constructor(
-    {
-      name,
-      address,
-      api,
-      stores,
-      password,
-      storeLogin,
-    }: {
-      name: string;
-      address: string;
-      api: string;
-      stores: readonly string[];
-      password: string;
-      storeLogin?: { user: string; password: string };
-    },
-    programs: Programs,
-  ) {
+  constructor({ name, address, api, stores, password, storeLogin }: ServerOptions, programs: Programs) {
     this.name = name;
     this.address = address;
     this.api = api;
@@ -76,7 +70,7 @@ export class Server {
     };
   }
 
-  start() {
+  start(): void {
     this.#patroni = this.#programs.start('patroni', [SETTINGS], this.#env);
     this.#patroni.stdout?.resume();
     this.#patroni.once('exit', (code) => {
@@ -87,7 +81,7 @@ export class Server {
   }
 
   /** Kills all processes at once, as if the machine had lost its power. */
-  crash() {
+  crash(): void {
     this.#patroni?.kill('SIGKILL');
     const postgres = this.#postmaster();
     if (postgres === null) return;
@@ -102,7 +96,7 @@ export class Server {
   }
 
   /** Ends PostgreSQL without saving anything, but lets it release its shared memory. */
-  end() {
+  end(): void {
     this.#patroni?.kill('SIGKILL');
     const postgres = this.#postmaster();
     if (postgres !== null) process.kill(postgres, 'SIGQUIT');
@@ -116,7 +110,7 @@ export class Server {
   }
 
   /** The process id of PostgreSQL's first process, or null if PostgreSQL does not run. */
-  #postmaster() {
+  #postmaster(): number | null {
     try {
       const pid = Number(readFileSync(path.join(this.#data, 'postmaster.pid'), 'utf8').split('\n')[0]);
       // After a crash, the file still names the old process.

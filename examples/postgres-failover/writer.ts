@@ -4,7 +4,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
 
-export type Row = { id: number; begunAt: number; committedAt: number };
+export interface Row {
+  readonly id: number;
+  readonly begunAt: number;
+  readonly committedAt: number;
+}
 
 const PAUSE_MS = 10;
 const INSERT = 'INSERT INTO payments DEFAULT VALUES RETURNING id;\n';
@@ -14,11 +18,11 @@ const COMMIT_TIMEOUT_MS = 120_000;
 /** A client that commits one row after the other, and connects again when its connection breaks. */
 export class Writer {
   /** The rows whose commit PostgreSQL has confirmed. The newest is last. */
-  rows: Row[] = [];
-  #psql;
+  readonly rows: Row[] = [];
+  /** Connects to the database. */
+  readonly #psql: () => ChildProcessWithoutNullStreams;
   #stopped = false;
 
-  /** @param psql connects to the database */
   constructor(psql: () => ChildProcessWithoutNullStreams) {
     this.#psql = psql;
     void this.#write();
@@ -30,22 +34,22 @@ export class Writer {
   }
 
   /** Waits until this many more rows are committed. */
-  async more(count: number) {
+  async more(count: number): Promise<void> {
     const wanted = this.rows.length + count;
     await waitFor('more commits', () => (this.rows.length < wanted ? undefined : true), COMMIT_TIMEOUT_MS);
   }
 
   /** The longest time between two commits since then, in milliseconds. */
-  longestPause(since: number) {
+  longestPause(since: number): number {
     const times = this.rows.map((row) => row.committedAt).filter((at) => at > since);
     return Math.max(...times.map((at, index) => at - (times[index - 1] ?? since)));
   }
 
-  stop() {
+  stop(): void {
     this.#stopped = true;
   }
 
-  async #write() {
+  async #write(): Promise<void> {
     while (!this.#stopped) {
       const psql = this.#psql();
       let begunAt = performance.now();

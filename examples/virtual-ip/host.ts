@@ -1,8 +1,15 @@
-import type { ChildProcess } from 'node:child_process';
-import { execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+
+export interface HostOptions {
+  readonly address: string;
+  /** The shell commands that the host runs at each start. */
+  readonly script: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly onLine: (line: string) => void;
+}
 
 export const BRIDGE = 'switch';
 /**
@@ -15,29 +22,26 @@ const NAMESPACES = ['--net', '--uts', '--pid', '--mount-proc', '--kill-child', '
  * A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge.
  */
 export class Host {
-  readonly name;
-  #options;
+  readonly name: string;
+  readonly #options: HostOptions;
   #child: ChildProcess | null = null;
   /** Each start uses a new cable, because the kernel removes the last one in the background. */
   #starts = 0;
 
-  constructor(
-    name: string,
-    options: { address: string; script: string; env: Record<string, string>; onLine: (line: string) => void },
-  ) {
+  constructor(name: string, options: HostOptions) {
     this.name = name;
     this.#options = options;
   }
 
-  get isOn() {
+  get isOn(): boolean {
     return this.#child !== null;
   }
 
-  get #cable() {
+  get #cable(): string {
     return `${this.name}-${this.#starts}`;
   }
 
-  async powerOn() {
+  async powerOn(): Promise<void> {
     const { address, script, env, onLine } = this.#options;
     const child = spawn('unshare', NAMESPACES, { env: { ...process.env, ...env }, detached: true });
     const lines = createInterface({ input: child.stdout });
@@ -52,7 +56,7 @@ export class Host {
     child.stdin.write(`${script}\n`);
   }
 
-  async powerOff() {
+  async powerOff(): Promise<void> {
     const child = this.#child;
     if (child === null) return;
     this.setCable('down');
@@ -61,20 +65,17 @@ export class Host {
     this.#child = null;
   }
 
-  setCable(state: 'up' | 'down') {
+  setCable(state: 'up' | 'down'): void {
     ip(`link set ${this.#cable} ${state}`);
   }
 
   /** Asks the kernel, so the result is correct for a host that is isolated or frozen, too. */
-  has(address: string) {
+  has(address: string): boolean {
     return this.#child !== null && readProc(`${this.#child.pid}/net/fib_trie`).includes(`|-- ${address}\n`);
   }
 
-  /**
-   * Signals the programs of this host.
-   * @param argument only those that have it
-   */
-  signal(signal: NodeJS.Signals, argument?: string) {
+  /** Signals the programs of this host, or only those that have `argument` on their command line. */
+  signal(signal: NodeJS.Signals, argument?: string): void {
     const [shell] = childrenOf(this.#child?.pid);
     for (const pid of descendantsOf(shell)) {
       if (argument !== undefined && !readProc(`${pid}/cmdline`).split('\0').includes(argument)) continue;
@@ -87,7 +88,7 @@ export class Host {
   }
 }
 
-export function ip(words: string) {
+export function ip(words: string): void {
   execFileSync('ip', words.split(' '));
 }
 

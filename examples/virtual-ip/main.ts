@@ -20,7 +20,13 @@ import {
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { MAIN } from '../../test/support/harness/local-node.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
+import { nodeArgs } from '../../test/support/node-args.ts';
 import { BRIDGE, Host, ip } from './host.ts';
+
+interface Fault {
+  readonly what: string;
+  readonly begin: (host: Host) => void;
+}
 
 const SUBNET = '198.18.0';
 /** The address of this process: the store, the power switch and the client. */
@@ -31,7 +37,7 @@ const SERVICE = `require('http').createServer((_, response) => response.end(requ
 const OVERLAP = 'runs beside the command of another host';
 const PATIENCE_MS = 60_000;
 
-const FAULTS: Readonly<Record<string, { what: string; begin: (host: Host) => void }>> = {
+const FAULTS: Readonly<Record<string, Fault>> = {
   stop: { what: 'is stopped in order', begin: (host) => host.signal('SIGTERM', 'elect') },
   cut: { what: 'loses its network', begin: (host) => host.setCable('down') },
   pause: { what: 'has its quorate process paused', begin: (host) => host.signal('SIGSTOP', 'elect') },
@@ -59,7 +65,8 @@ if (missing.length > 0) reject(howToInstall(missing));
 if (process.env['HAS_OWN_NETWORK'] === undefined) {
   const dirs = [process.execPath, ...NAMESPACE_TOOLS.map(({ program }) => findProgram(program) ?? '')];
   const PATH = [...dirs.map((file) => path.dirname(file)), process.env['PATH']].join(':');
-  const command = ['--pdeathsig', 'KILL', 'unshare', '--net', ...process.argv];
+  const args = nodeArgs(fileURLToPath(import.meta.url), ...process.argv.slice(2));
+  const command = ['--pdeathsig', 'KILL', 'unshare', '--net', process.execPath, ...args];
   const env = { ...process.env, PATH, HAS_OWN_NETWORK: 'yes' };
   process.exit(spawnSync('setpriv', command, { stdio: 'inherit', env }).status ?? 1);
 }

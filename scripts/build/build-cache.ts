@@ -18,8 +18,8 @@ const INPUTS = [
 const STAMP = path.join('dist', '.build-stamp');
 
 /**
- * Calls `build` unless `dist` is the complete result of a successful build of the current inputs.
- * @param build must not return if it fails
+ * Calls `build` unless `dist` is the complete result of a successful build of the current inputs. `build`
+ * must not return if it fails.
  */
 export async function buildIfStale(root: string, build: () => Promise<void>): Promise<void> {
   const file = path.join(root, STAMP);
@@ -31,7 +31,7 @@ export async function buildIfStale(root: string, build: () => Promise<void>): Pr
   writeFileSync(file, stamp());
 }
 
-/** @param names files and directories; missing ones are skipped */
+/** Hashes the files and directories in `names`, skipping those that are missing. */
 function hashOf(root: string, names: readonly string[]) {
   const hash = createHash('sha256');
   const add = (name: string) => {

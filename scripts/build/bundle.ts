@@ -120,7 +120,7 @@ for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name
 }
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of
-// `quorate-kv` can be passed to code that imports its types from `quorate-kv-client`, and the other way round.
+// `quorate-kv` can be passed to code that imports its types from `quorate-kv-client`, and vice versa.
 for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: true })) {
   const file = path.join(ROOT, 'dist/client', name);
   if (name.endsWith('.d.ts')) {

@@ -11,9 +11,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-export type LockEntry = { version?: string; dev?: boolean; optionalDependencies?: Record<string, string> };
+interface LockEntry {
+  readonly version?: string;
+  readonly dev?: boolean;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
+}
 
-export type Lock = { packages: Record<string, LockEntry & Record<string, unknown>> };
+interface Lock {
+  packages: Record<string, LockEntry>;
+}
 
 const SYSTEMS = ['android', 'darwin', 'freebsd', 'linux', 'openharmony', 'win32'];
 const PROCESSORS = ['arm64', 'arm', 'ia32', 'ppc64', 'riscv64', 's390x', 'x64'];

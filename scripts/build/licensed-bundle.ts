@@ -4,18 +4,22 @@
  */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { BuildOptions } from 'esbuild';
-import { build } from 'esbuild';
+import { type BuildOptions, build } from 'esbuild';
+
+export interface Bundle {
+  /** The absolute paths of the files that were written. */
+  readonly files: readonly string[];
+  /** The source files that they contain. */
+  readonly inputs: readonly string[];
+}
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 /**
  * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so
  * that the bundlers of users keep it.
- * @returns the absolute paths that it wrote, and the files
- * in them
  */
-export async function bundle(options: BuildOptions): Promise<{ files: string[]; inputs: string[] }> {
+export async function bundle(options: BuildOptions): Promise<Bundle> {
   const { metafile, outputFiles } = await build({
     absWorkingDir: ROOT,
     logLevel: 'warning',
@@ -38,7 +42,7 @@ export async function bundle(options: BuildOptions): Promise<{ files: string[]; 
 }
 
 /** Returns a comment for JavaScript or CSS; empty if no input is from a package. */
-export async function licenseComment(inputs: readonly string[]) {
+export async function licenseComment(inputs: readonly string[]): Promise<string> {
   const text = await licensesOf(inputs);
   return text === '' ? '' : `/*! This file contains:\n\n${text.replaceAll('*/', '* /')}*/\n`;
 }
@@ -47,7 +51,7 @@ export async function licenseComment(inputs: readonly string[]) {
  * Returns the licenses of the packages to which these files belong. The name and version of each is a line of
  * its own, by which list-of-packages.ts finds them.
  */
-export async function licensesOf(inputs: readonly string[]) {
+export async function licensesOf(inputs: readonly string[]): Promise<string> {
   const dirs = inputs.flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
   const licenses = [...new Set(dirs)].toSorted().map(async (dir) => {
     const read = async (file: string) => (await readFile(path.resolve(ROOT, dir, file), 'utf8')).trim();

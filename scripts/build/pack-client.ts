@@ -1,6 +1,6 @@
 /**
- * Makes the package `quorate-kv-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name of
- * the file.
+ * Makes the package `quorate-kv-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name
+ * of the file.
  *
  * It has the SDK alone. msgpackr is bundled, because as a dependency it would install a native module that
  * the SDK does not use. The entry points for Node.js and for browsers share their chunks, so the code is
@@ -142,7 +142,7 @@ async function writeManifest() {
   await write('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
-function pick(object: Record<string, unknown>, fields: readonly string[]) {
+function pick(object: Readonly<Record<string, unknown>>, fields: readonly string[]) {
   return Object.fromEntries(fields.map((field) => [field, object[field]]));
 }
 
@@ -155,12 +155,12 @@ function withOwnName(text: string) {
   return text.replaceAll(imports, `$1'${NAME}$2'`);
 }
 
-/** @param file in the repository */
+/** Reads a file of the repository. */
 async function read(file: string) {
   return await readFile(path.join(ROOT, file), 'utf8');
 }
 
-/** @param file in the package */
+/** Writes a file of the package. */
 async function write(file: string, text: string) {
   await mkdir(path.dirname(path.join(dir, file)), { recursive: true });
   await writeFile(path.join(dir, file), text);

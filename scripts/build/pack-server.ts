@@ -10,14 +10,14 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'n
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** An entry of the lockfile */
-export interface Locked {
-  dependencies?: Record<string, string>;
-  optionalDependencies?: Record<string, string>;
-  peerDependencies?: Record<string, string>;
-  peerDependenciesMeta?: Record<string, { optional?: boolean }>;
-  cpu?: string[];
-  integrity?: string;
+/** An entry of the lockfile. */
+interface Locked {
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional?: boolean }>>;
+  readonly cpu?: readonly string[];
+  readonly integrity?: string;
 }
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
@@ -63,8 +63,8 @@ async function installDependencies() {
 }
 
 /** Returns the entries that `dependencies` lead to, by directory. */
-function productionPackages(locked: Record<string, Locked>) {
-  const found: Map<string, Locked> = new Map([['', { dependencies }]]);
+function productionPackages(locked: Readonly<Record<string, Locked>>) {
+  const found = new Map<string, Locked>([['', { dependencies }]]);
   for (const [from, entry] of found) {
     const peers = Object.keys(entry.peerDependencies ?? {}).filter(
       (name) => entry.peerDependenciesMeta?.[name]?.optional !== true,
@@ -82,7 +82,7 @@ function productionPackages(locked: Record<string, Locked>) {
 }
 
 /** Returns the directory in which Node.js finds the package `name` from the directory `from`. */
-function locate(locked: Record<string, Locked>, from: string, name: string): string {
+function locate(locked: Readonly<Record<string, Locked>>, from: string, name: string): string {
   const location = path.posix.join(from, 'node_modules', name);
   if (location in locked) return location;
   assert(from !== '.', `the lockfile has no entry for ${name}`);
@@ -100,11 +100,11 @@ async function checkBindings() {
   assert(missing.length === 0, `native bindings are missing: ${missing.join(', ')}`);
 }
 
-/** @param file in the repository */
+/** Reads a JSON file of the repository. */
 async function readJson(file: string) {
   return JSON.parse(await readFile(path.join(ROOT, file), 'utf8'));
 }
 
-function run(program: string, args: string[], cwd: string) {
+function run(program: string, args: readonly string[], cwd: string) {
   return execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }

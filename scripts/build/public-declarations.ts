@@ -7,7 +7,16 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-export type Statement = { text: string; name: string; uses: { file: string; name: string }[] };
+export interface DeclarationFile {
+  readonly file: string;
+  readonly text: string;
+}
+
+interface Statement {
+  readonly text: string;
+  readonly name: string;
+  readonly uses: readonly { readonly file: string; readonly name: string }[];
+}
 
 const ALL = '*';
 const COMMENT = /\/\*\*.*?\*\//gsu;
@@ -15,17 +24,15 @@ const STATEMENT_START = String.raw`^(?:/\*\*(?:(?!\*/)[^])*\*/\n)?(?:import|expo
 /** A statement with its doc comment. It extends to the next statement or to the end of the file. */
 const STATEMENT = new RegExp(`${STATEMENT_START}[^]*?(?=${STATEMENT_START}|(?![^]))`, 'gmu');
 /**
- * Other internal members must stay, so that the classes remain assignable to those of the package `quorate-kv`.
+ * Other internal members must stay, so that the classes remain assignable to those of the package
+ * `quorate-kv`.
  */
 const INTERNAL_CONSTRUCTOR = /^ +\/\*\*(?:(?!\*\/)[^])*@internal\s+\*\/\n +constructor\(.*\);\n/gmu;
 
-/**
- * Returns the reduced text of each file that is still needed.
- * @param entries paths relative to `root`
- */
-export function publicDeclarations(root: string, entries: string[]) {
-  const files: Map<string, Statement[]> = new Map();
-  const kept: Set<Statement> = new Set();
+/** Returns the reduced text of each file that is still needed. All paths are relative to `root`. */
+export function publicDeclarations(root: string, entries: readonly string[]): DeclarationFile[] {
+  const files = new Map<string, readonly Statement[]>();
+  const kept = new Set<Statement>();
   const wanted = entries.map((file) => ({ file, name: ALL }));
   for (const { file, name } of wanted) {
     const statements = files.get(file) ?? parse(file, readFileSync(path.join(root, file), 'utf8'));

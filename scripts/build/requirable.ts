@@ -14,10 +14,9 @@ module.exports = createRequire(__filename)(process.versions.pnp === undefined ? 
 /**
  * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to
  * require an ES module with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same
- * module, unless one has been bundled.
- * @param bundled the absolute paths of the CommonJS bundles
+ * module, unless one has been bundled. `bundled` has the absolute paths of the CommonJS bundles.
  */
-export async function writeRequirable(dir: string, bundled: readonly string[]) {
+export async function writeRequirable(dir: string, bundled: readonly string[]): Promise<void> {
   const file = path.join(dir, 'index.js');
   const values: Readonly<Record<string, unknown>> = await import(pathToFileURL(file).href);
   const from = `'./index.js' with { 'resolution-mode': 'import' }`;

@@ -1,6 +1,9 @@
 /**
- * Tests the server archive on arm64, emulated by QEMU: `node scripts/campaigns/arm64.ts [ARCHIVE]`. Without
- * an argument, it packs the current build. It needs Debian on x64, and fetches Node.js from Debian sid.
+ * Tests the server archive on arm64, emulated by QEMU:
+ * `node --import ./scripts/ts-loader.mjs scripts/campaigns/arm64.ts [ARCHIVE]`
+ *
+ * Without an argument, it packs the current build. It needs Debian on x64, and fetches Node.js from Debian
+ * sid.
  *
  * In a mixed cluster, a leader of each architecture is killed during writes. All nodes must end with every
  * acknowledged write and the same digest. Then each architecture restores and serves the other's backup.
@@ -11,6 +14,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { Db } from 'quorate-kv';
 
 import { run } from '../../test/support/engine/command.ts';
 import { provide } from '../../test/support/engine/system-packages.ts';
@@ -20,13 +24,15 @@ import { CACHE } from '../../test/support/programs/cache-directory.ts';
 import { unpackFromSid } from '../../test/support/programs/debian-sid.ts';
 import { packServer } from '../../test/support/versions/server-archive.ts';
 
-/** `nodeId` is a node that runs on it */
-export type Platform = { name: string; nodejs: string; nodeId: string };
+interface Platform {
+  readonly name: string;
+  readonly nodejs: string;
+  /** A node that runs on this platform. */
+  readonly nodeId: string;
+}
 
-export type Client = Awaited<ReturnType<Cluster['connect']>>;
-
-/** Revisions by key */
-export type Writes = Map<string, number>;
+/** The revision of each acknowledged write, by key. */
+type Writes = Map<string, number>;
 
 const QEMU = { program: 'qemu-aarch64-static', packages: ['qemu-user-static'] };
 const ARM64_ROOT = path.join(CACHE, 'nodejs-arm64');
@@ -37,8 +43,8 @@ const TIMEOUT_MS = 300_000;
 
 const dir = await mkdtemp(path.join(tmpdir(), 'quorate-arm64-'));
 const main = path.join(dir, 'bin/quorate');
-const x64 = { name: 'x64', nodejs: process.execPath, nodeId: 'n1' };
-const arm64 = { name: 'arm64', nodejs: path.join(dir, 'node-arm64'), nodeId: 'n2' };
+const x64: Platform = { name: 'x64', nodejs: process.execPath, nodeId: 'n1' };
+const arm64: Platform = { name: 'arm64', nodejs: path.join(dir, 'node-arm64'), nodeId: 'n2' };
 try {
   await prepare();
   const writes = await runMixedCluster();
@@ -105,7 +111,7 @@ async function killLeader(cluster: Cluster, { name, nodeId }: Platform, writeMor
 }
 
 /** Rejects if a write fails. */
-async function write(db: Client, writes: Writes) {
+async function write(db: Db, writes: Writes) {
   for (let count = 0; count < WRITES_PER_PHASE; count += 1) {
     const key = `written/${writes.size}`;
     const { revision } = await db.put(key, randomBytes(writes.size));
@@ -122,7 +128,7 @@ async function untilRecovered(cluster: Cluster) {
 async function compareDigests(cluster: Cluster) {
   await cluster.fullyRecovered();
   await Promise.all(cluster.nodes.map((node) => cluster.kill9(node)));
-  const digests = new Set();
+  const digests = new Set<string>();
   for (const { id, dataDir } of cluster.nodes) {
     const platform = id === arm64.nodeId ? arm64 : x64;
     const state = await quorate(platform, ['inspect', 'state', dataDir, '--uncommitted', '-o', 'json']);
@@ -143,7 +149,7 @@ async function restore(from: Platform, to: Platform, writes: Writes) {
     cluster.node('n1').launch();
     await untilRecovered(cluster);
     const db = await cluster.connect({ timeoutMs: TIMEOUT_MS });
-    const found = new Map();
+    const found: Writes = new Map();
     for await (const { key, modRevision } of db.scan({ prefix: 'written/' })) found.set(key, modRevision);
     assert.deepEqual(found, writes);
     await db.put('restored', 'yes');

@@ -1,9 +1,10 @@
 /**
  * Runs the attacks of test/faults/attacks/kinds/ at full size against a cluster with default settings:
+ * `node --import ./scripts/ts-loader.mjs scripts/campaigns/attacks.ts [ATTACK…]`
  *
- *   node scripts/campaigns/attacks.ts                                    all attacks
- *   node scripts/campaigns/attacks.ts mutated-messages --seconds 3600    one attack; those with random input run for this time
- *   node scripts/campaigns/attacks.ts --anonymous                        against nodes with TLS, without a certificate or token
+ *   ATTACK        only this attack, such as mutated-messages; default: all attacks
+ *   --seconds S   attacks with random input run for this time
+ *   --anonymous   against nodes with TLS, without a certificate or token
  *
  * Prints one JSON line per attack. Exits with 1 if a node crashed or used too much memory, or if the attack
  * missed a goal for elections, event loop delay or the throughput of other clients. With `--ignore-misses`,

@@ -1,13 +1,14 @@
 /**
  * Corrupts random files of real nodes, one at a time, including LevelDB's MANIFEST and CURRENT. It flips
- * bits, and truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-corruption.ts
- * --times 400`
+ * bits, and truncates, deletes and swaps files:
+ * `npm run build && node --import ./scripts/ts-loader.mjs scripts/campaigns/file-corruption.ts --times 400`
  *
  * One node was stopped, and one was killed under load. When the directory is opened again, it must have the
  * same log and snapshots, or be rejected with an error code. Exits with 1 for any other outcome.
  *
  *   --times N   for each of the two nodes; default 200
- *   --seed S    repeats the same corrupts, on directories with different last writes; random and printed by default
+ *   --seed S    repeats the same corruptions, on directories with different last writes; random and
+ *               printed by default
  */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';

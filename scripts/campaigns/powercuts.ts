@@ -1,5 +1,6 @@
 /**
- * Checks that a power cut loses no acknowledged write: `node scripts/campaigns/powercuts.ts --cuts 50`
+ * Checks that a power cut loses no acknowledged write:
+ * `node --import ./scripts/ts-loader.mjs scripts/campaigns/powercuts.ts --cuts 50`
  *
  * A cluster of real processes writes under load. At random moments, all its disks are copied in the state
  * that a power cut of all machines would leave (test/faults/powercuts/disks.ts), and nodes are started from
@@ -20,8 +21,7 @@ import { parseArgs } from 'node:util';
 
 import { MachineRoom } from '../../test/faults/powercuts/disks.ts';
 import { PowerCutsUnsupported, provideDiskTools } from '../../test/faults/powercuts/missing.ts';
-import type { Verdict } from '../../test/faults/powercuts/run-power-cuts.ts';
-import { runPowerCuts } from '../../test/faults/powercuts/run-power-cuts.ts';
+import { runPowerCuts, type Verdict } from '../../test/faults/powercuts/run-power-cuts.ts';
 import { numberOf } from '../../test/support/number-of.ts';
 
 const COMPLAINTS_SHOWN = 3;
@@ -59,7 +59,7 @@ try {
   process.exitCode = 1;
 }
 
-/** @returns the exit code */
+/** Runs the power cuts, and returns the exit code. */
 async function play(room: MachineRoom): Promise<number> {
   const total = { acknowledged: 0, lost: 0, cutsWithLosses: 0 };
   await runPowerCuts(room, plan, (verdict) => {

@@ -16,7 +16,8 @@
  * takes --minutes, --seed, and:
  *
  *   --fault-seconds S   the time from one fault to the next; default 180
- *   --out DIRECTORY        for the report, the plot, the samples and the logs; default: in the temporary directory
+ *   --out DIRECTORY     for the report, the plot, the samples and the logs; default: in the temporary
+ *                       directory
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';

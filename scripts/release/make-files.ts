@@ -20,7 +20,7 @@ import { HELM, provideFromConda } from '../../test/support/programs/conda-progra
 import { builtLevel } from '../../test/support/versions/format-tables.ts';
 import { recordedVersions, unpack } from '../../test/support/versions/recordings.ts';
 
-export type Env = Readonly<Record<string, string>>;
+type Env = Readonly<Record<string, string>>;
 
 const QUIET_INSTALL = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
 

@@ -1,9 +1,9 @@
 /**
- * Runs npm with other versions of Node.js: `node scripts/release/node-versions.ts [VERSION…] [-- ARG…]`
+ * Runs npm with other versions of Node.js:
+ * `node --import ./scripts/ts-loader.mjs scripts/release/node-versions.ts [VERSION…] [-- ARG…]`
  *
  * By default it runs `npm test -- --strict` with 22, 24 and 26, one after the other. `24 -- run release`
- * makes a release with
- * 24. The programs come from conda-forge, and stay in a cache directory.
+ * makes a release with 24. The programs come from conda-forge, and stay in a cache directory.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';

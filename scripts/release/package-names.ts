@@ -1,10 +1,13 @@
-/** Finds out whether the names of the packages belong to this repository on npm (CONTRIBUTING.md#one-time-setup). */
+/**
+ * Finds out whether the names of the packages belong to this repository on npm
+ * (CONTRIBUTING.md#one-time-setup).
+ */
 import { CommandFailed, run } from '../../test/support/engine/command.ts';
 
 /** In the order of publication. */
 export const PACKAGE_NAMES = ['quorate-kv-client', 'quorate-kv'];
 
-export function repositoryUrlOf(owner: string) {
+export function repositoryUrlOf(owner: string): string {
   return `git+https://github.com/${owner}/quorate.git`;
 }
 
@@ -12,9 +15,9 @@ export function repositoryUrlOf(owner: string) {
  * Returns the names that the registry does not have. Throws if a package names another repository or none, or
  * if the registry cannot be asked.
  */
-export async function findFreeNames(owner: string, npmOptions: readonly string[]) {
+export async function findFreeNames(owner: string, npmOptions: readonly string[]): Promise<string[]> {
   const ownUrl = repositoryUrlOf(owner);
-  const free = [];
+  const free: string[] = [];
   for (const name of PACKAGE_NAMES) {
     const url = await publishedRepositoryOf(name, npmOptions);
     if (url === null) {
@@ -29,7 +32,7 @@ export async function findFreeNames(owner: string, npmOptions: readonly string[]
 }
 
 /** Throws unless every package exists and names this repository. */
-export async function requireOwnNames(owner: string, npmOptions: readonly string[]) {
+export async function requireOwnNames(owner: string, npmOptions: readonly string[]): Promise<void> {
   const free = await findFreeNames(owner, npmOptions);
   if (free.length === 0) return;
   throw new Error(
@@ -38,7 +41,8 @@ export async function requireOwnNames(owner: string, npmOptions: readonly string
 }
 
 /**
- * Returns the repository of a package's latest version: empty if it names none, and null if there is no package.
+ * Returns the repository of a package's latest version: empty if it names none, and null if there is no
+ * package.
  */
 async function publishedRepositoryOf(name: string, npmOptions: readonly string[]) {
   try {

@@ -1,5 +1,6 @@
 /**
- * Records the data of this version for the tests of later ones: `node scripts/release/record-version.ts`
+ * Records the data of this version for the tests of later ones:
+ * `node --import ./scripts/ts-loader.mjs scripts/release/record-version.ts`
  *
  * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package.
  * Rejects a level that is recorded or released already.
@@ -9,7 +10,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import { run } from '../../test/support/engine/command.ts';
 import { Cluster } from '../../test/support/harness/cluster.ts';
@@ -102,7 +103,7 @@ async function addUser() {
 }
 
 /** Uses every kind of operation, so that the log and the state contain each of them. */
-async function fill(db: Awaited<ReturnType<typeof connect>>) {
+async function fill(db: Db) {
   await db.put('text', 'first');
   await db.put('text', 'second', { ifVersion: 1 });
   await db.put('bytes', Uint8Array.of(0, 255, 10));

@@ -1,6 +1,6 @@
 /**
- * Reserves the names of the packages on npm, with empty packages that name github.com/OWNER/quorate. It skips a
- * name that is already ours, and publishes nothing if one belongs to someone else.
+ * Reserves the names of the packages on npm, with empty packages that name github.com/OWNER/quorate. It skips
+ * a name that is already ours, and publishes nothing if one belongs to someone else.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,15 +12,17 @@ import { exitWithError } from './exit-with-error.ts';
 import { findFreeNames, PACKAGE_NAMES, repositoryUrlOf } from './package-names.ts';
 
 /**
- * On the first day of a release, pnpm and Yarn fall back to an older version. Yarn skips a prerelease. pnpm does
- * not, so the setup removes the placeholder after the first release.
+ * On the first day of a release, pnpm and Yarn fall back to an older version. Yarn skips a prerelease. pnpm
+ * does not, so the setup removes the placeholder after the first release.
  */
 const PLACEHOLDER_VERSION = '0.0.0-reserved';
 
 const [owner = '', ...npmOptions] = process.argv.slice(2);
 try {
   if (owner === '' || owner.startsWith('-')) {
-    throw new Error('usage: node scripts/release/reserve-names.ts OWNER [NPM_OPTION…]');
+    throw new Error(
+      'usage: node --import ./scripts/ts-loader.mjs scripts/release/reserve-names.ts OWNER [NPM_OPTION…]',
+    );
   }
   checkOwner(owner);
   const free = await findFreeNames(owner, npmOptions);

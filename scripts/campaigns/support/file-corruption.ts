@@ -7,24 +7,28 @@ import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 
 import path from 'node:path';
 
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import type { LogStore } from '../../../src/storage/index.ts';
+import { type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
+import { QuorateError } from '../../../src/wire/errors.ts';
+import type { LeftDirectory } from './two-directories.ts';
 
-export type Found = {
+export interface CorruptionOptions extends LeftDirectory {
+  readonly times: number;
+  readonly seed: string;
+}
+
+interface Found {
   readonly writes: number;
   readonly digests: ReadonlyMap<number, string>;
   readonly snapshots: ReadonlyMap<string, string>;
-};
+}
 
-/** Below `count` */
-export type Draw = (count: number) => number;
+/** Returns a random non-negative integer below `count`. */
+type Draw = (count: number) => number;
 
-export type Corruption = {
+interface Corruption {
   readonly name: string;
   readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void>;
-};
-
-const built = async <T>(name: string): Promise<T> =>
-  await import(new URL(`../../../dist/${name}`, import.meta.url).href);
+}
 
 /**
  * The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss.
@@ -52,16 +56,10 @@ export async function corruptFiles({
   isClosed,
   times,
   seed,
-}: {
-  readonly dir: string;
-  readonly id: string;
-  readonly isClosed: boolean;
-  readonly times: number;
-  readonly seed: string;
-}): Promise<ReadonlyMap<string, number>> {
+}: CorruptionOptions): Promise<ReadonlyMap<string, number>> {
   const before = await inCopy(dir, async (copy) => await look(copy, id));
   const files = await filesIn(dir);
-  const outcomes: Map<string, number> = new Map();
+  const outcomes = new Map<string, number>();
   for (let time = 0; time < times; time += 1) {
     const draw = dice(`${seed} ${time}`);
     const corruption = CORRUPTIONS[draw(CORRUPTIONS.length)];
@@ -81,7 +79,6 @@ export async function corruptFiles({
 }
 
 async function classify(copy: string, id: string, before: Found, maxLost: number): Promise<string> {
-  const { QuorateError }: typeof import('../../../src/wire/errors.ts') = await built('wire/errors.js');
   try {
     const after = await look(copy, id);
     const lost = before.writes - after.writes;
@@ -111,13 +108,11 @@ function schedule(delayMs: number, task: () => void) {
 
 /** Reads everything that a node reads when it starts. */
 async function look(dir: string, id: string): Promise<Found> {
-  const { openDataDirectory }: typeof import('../../../src/storage/index.ts') =
-    await built('storage/index.js');
   const directory = await openDataDirectory({ path: dir, nodeId: id, randomBytes, schedule });
   try {
     const log = await directory.openLog({ voters: [], outgoing: [], learners: [] });
     const { snapshots } = directory;
-    const chunks: Map<string, string> = new Map();
+    const chunks = new Map<string, string>();
     for (const { id: name, chunks: crcs } of snapshots.manifests) {
       for (const chunk of crcs.keys()) {
         const bytes = await snapshots.read(name, chunk).catch(() => null);

@@ -1,16 +1,34 @@
 /** Adds up the results of all scenarios of a soak run (test/faults/soak/soak-result.ts). */
 import type { SoakResult } from '../../../test/faults/soak/soak-result.ts';
 
-export type SoakReport = ReturnType<typeof reportOf>;
+export interface SoakReport {
+  readonly writtenAt: string;
+  readonly scenarios: number;
+  /** The number of scenarios for each size and kind of cluster. */
+  readonly ofNodes: Readonly<Record<string, number>>;
+  /** Only the time with faults. The start of a cluster and the final check do not count. */
+  readonly clusterMinutes: number;
+  readonly nodeMinutes: number;
+  readonly operations: number;
+  readonly answered: number;
+  readonly rejected: number;
+  readonly unknown: number;
+  readonly leaderChanges: number;
+  readonly faults: SoakResult['faults'];
+  readonly longestGaps: readonly Pick<SoakResult, 'seed' | 'nodes' | 'longestGapMs'>[];
+  readonly servedAfterHealMs: number;
+  readonly machineLateMs: number;
+  readonly violations: readonly Pick<SoakResult, 'seed' | 'nodes' | 'cluster' | 'violations'>[];
+  readonly accounts: readonly SoakResult[];
+}
 
 const GAPS_SHOWN = 5;
 
-export function reportOf(accounts: readonly SoakResult[]) {
+export function reportOf(accounts: readonly SoakResult[]): SoakReport {
   return {
     writtenAt: new Date().toISOString(),
     scenarios: accounts.length,
     ofNodes: countBy(accounts, ({ nodes, cluster }) => `${nodes} nodes, ${cluster}`),
-    /** Only the time with faults. The start of a cluster and the final check do not count. */
     clusterMinutes: sum(accounts, ({ faultSeconds }) => faultSeconds) / 60,
     nodeMinutes: sum(accounts, ({ faultSeconds, nodes }) => faultSeconds * nodes) / 60,
     operations: sum(accounts, ({ operations }) => operations),
@@ -32,7 +50,7 @@ export function reportOf(accounts: readonly SoakResult[]) {
   };
 }
 
-export function tableOf(report: SoakReport) {
+export function tableOf(report: SoakReport): string {
   const faults = Object.entries(report.faults).map(
     ([kind, { made, shown }]) => `  ${kind.padEnd(36)} ${pad(made)} ${pad(shown)}`,
   );

@@ -4,7 +4,13 @@ import { connect } from 'quorate-kv';
 import { Cluster } from '../../../test/support/harness/cluster.ts';
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 
-export type LeftDirectory = { readonly dir: string; readonly id: string; readonly isClosed: boolean };
+/** The data directory that a node has left behind. */
+export interface LeftDirectory {
+  readonly dir: string;
+  readonly id: string;
+  /** True if the node was stopped, false if it was killed. */
+  readonly isClosed: boolean;
+}
 
 /** Enough for snapshots, a trimmed log, and LevelDB tables in addition to its log. */
 const PUTS = 1_500;
@@ -16,7 +22,9 @@ const VALUE = 'x'.repeat(400);
  * Provides two data directories of a node, one after a kill under load and one after a later stop. They are
  * deleted afterwards.
  */
-export async function withTwoDirectories(use: (directories: readonly LeftDirectory[]) => Promise<void>) {
+export async function withTwoDirectories(
+  use: (directories: readonly LeftDirectory[]) => Promise<void>,
+): Promise<void> {
   const args = ['--snapshot-log-bytes', '131072'];
   const cluster = await Cluster.plan({ name: 'corruption', nodes: 1, args });
   try {
