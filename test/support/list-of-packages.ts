@@ -3,11 +3,28 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-export type Property = { name: string; value: string };
+interface Property {
+  readonly name: string;
+  readonly value: string;
+}
 
-export type Component = { 'bom-ref': string; name: string; version: string; properties: readonly Property[] };
+interface Component {
+  readonly 'bom-ref': string;
+  readonly name: string;
+  readonly version: string;
+  readonly properties: readonly Property[];
+}
 
-export type Edges = { ref: string; dependsOn: readonly string[] };
+interface Edges {
+  readonly ref: string;
+  readonly dependsOn: readonly string[];
+}
+
+/** An entry of the lockfile. */
+interface LockedPackage {
+  readonly devDependencies?: object;
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional?: boolean }>>;
+}
 
 const DEVELOPMENT = 'cdx:npm:package:development';
 
@@ -16,11 +33,10 @@ export const CLIENT = { name: 'quorate-kv-client', contains: ['msgpackr', 'ws'] 
 
 /**
  * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the
- * development dependencies that the build has copied into `dist/` (bundle.ts).
- * @param root of the repository, after a build
- * @param part the package to describe, if not `quorate-kv`
+ * development dependencies that the build has copied into `dist/` (bundle.ts). `root` is the root of the
+ * repository, after a build. `part` is the package to describe, if not `quorate-kv`.
  */
-export async function listOfPackages(root: string, part?: typeof CLIENT) {
+export async function listOfPackages(root: string, part?: typeof CLIENT): Promise<string> {
   const args = ['sbom', '--package-lock-only', '--sbom-format', 'cyclonedx'];
   const { stdout } = await promisify(execFile)('npm', args, { cwd: root, maxBuffer: 64 * 1024 * 1024 });
   const list = JSON.parse(stdout);
@@ -29,7 +45,7 @@ export async function listOfPackages(root: string, part?: typeof CLIENT) {
   const installed = reachable(own['bom-ref'], list.dependencies, neverInstalled(lock.packages));
   const lines = new Set((await readFile(path.join(root, 'dist/licenses.txt'), 'utf8')).split('\n'));
 
-  const all: Component[] = list.components;
+  const all: readonly Component[] = list.components;
   const components = all
     .filter(({ 'bom-ref': ref, name, version }) => installed.has(ref) || lines.has(`${name} ${version}`))
     .filter(({ name }) => part?.contains.includes(name) ?? true)
@@ -39,7 +55,7 @@ export async function listOfPackages(root: string, part?: typeof CLIENT) {
       return { ...component, properties, ...(isBundled ? { scope: 'required' } : {}) };
     });
   const refs = new Set([own['bom-ref'], ...components.map(({ 'bom-ref': ref }) => ref)]);
-  const graph: Edges[] = list.dependencies;
+  const graph: readonly Edges[] = list.dependencies;
   const dependencies = graph
     .filter(({ ref }) => refs.has(ref))
     .map(({ ref, dependsOn }) => ({ ref, dependsOn: dependsOn.filter((each) => refs.has(each)) }));
@@ -53,15 +69,8 @@ export async function listOfPackages(root: string, part?: typeof CLIENT) {
 /**
  * Returns the dependencies that npm does not install with a package, as `name > dependency`: those for
  * development, and optional peers.
- * @param packages of
- * the lockfile
  */
-function neverInstalled(
-  packages: Record<
-    string,
-    { devDependencies?: object; peerDependenciesMeta?: Record<string, { optional?: boolean }> }
-  >,
-) {
+function neverInstalled(packages: Readonly<Record<string, LockedPackage>>): Set<string> {
   return new Set(
     Object.entries(packages).flatMap(([dir, { devDependencies = {}, peerDependenciesMeta = {} }]) => {
       const name = dir.split('node_modules/').at(-1);
@@ -71,7 +80,7 @@ function neverInstalled(
   );
 }
 
-function reachable(root: string, graph: readonly Edges[], ignored: ReadonlySet<string>) {
+function reachable(root: string, graph: readonly Edges[], ignored: ReadonlySet<string>): Set<string> {
   const edges = new Map(graph.map(({ ref, dependsOn }) => [ref, dependsOn]));
   const found = new Set([root]);
   for (const ref of found) {
@@ -81,7 +90,7 @@ function reachable(root: string, graph: readonly Edges[], ignored: ReadonlySet<s
   return found;
 }
 
-/** @param ref `name@version` */
-function nameOf(ref: string) {
+/** Returns the name in `name@version`. */
+function nameOf(ref: string): string {
   return ref.slice(0, ref.lastIndexOf('@'));
 }

@@ -1,5 +1,24 @@
+import type { Db } from 'quorate-kv';
+
+interface StoredEntry {
+  readonly key: string;
+  /** In base64. */
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: string;
+  readonly expires: boolean;
+}
+
+interface StoreContents {
+  readonly entries: readonly StoredEntry[];
+  readonly leases: readonly { readonly id: string; readonly ttlMs: number }[];
+  readonly fences: readonly { readonly prefix: string; readonly waitQueue: string }[];
+}
+
 /** Returns everything that a client can read, as JSON. */
-export async function contentsOf(db: Awaited<ReturnType<typeof import('quorate-kv').connect>>) {
+export async function contentsOf(db: Db): Promise<StoreContents> {
   const entries = [];
   for await (const entry of db.scan({ prefix: '', includeInternal: true })) {
     const { key, value, createRevision, modRevision, version, lease } = entry;

@@ -26,6 +26,26 @@ test('each directory of src and of src/server has a README.md', () => {
   expect(dirs.filter((dir) => !existsSync(path.join(ROOT, dir, 'README.md')))).toEqual([]);
 });
 
+/** The files that must run without our tools, and so cannot be TypeScript. */
+const JAVASCRIPT = [
+  'scripts/ts-loader.mjs',
+  // These run in a pod, or in a project that has installed the package.
+  'test/containers/support/in-pod/disk.mjs',
+  'test/etcd/kubernetes/support/sdk-load.mjs',
+  'test/package/store-cases.mjs',
+  'test/support/faults/unsynced.mjs',
+  // These are loaded into a node.
+  'test/faults/attacks/loop-probe.mjs',
+  'test/support/faults/busy-loop.mjs',
+  'test/support/faults/dial-proxies.mjs',
+  'test/support/faults/wrong-state.mjs',
+];
+
+test('the product, the tests and the scripts are TypeScript', () => {
+  const found = ['src', 'test', 'scripts'].flatMap(paths).filter((file) => /\.[cm]?js$/u.test(file));
+  expect(found.toSorted()).toEqual(JAVASCRIPT.toSorted());
+});
+
 /** The option `retry` between the title of a test and its function. */
 const RETRIED = /['"`],\s*\{[^{}]*\bretry:[^{}]*\},\s*(?:async )?\(/u;
 

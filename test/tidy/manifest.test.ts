@@ -89,7 +89,7 @@ test('a build that the lockfile references but does not contain is reported', ()
   const owner = { optionalDependencies: { there: '1.0.0', 'not-there': '1.0.0' } };
   const packages = { 'node_modules/owner': owner, 'node_modules/there': {} };
   expect(missingBuilds({ packages })).toEqual([
-    'not-there is missing: run node scripts/build/complete-lock.ts',
+    'not-there is missing: run node --import ./scripts/ts-loader.mjs scripts/build/complete-lock.ts',
   ]);
 });
 

@@ -1,27 +1,39 @@
 /**
- * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.ts PLAN`. The plan
- * is JSON (attack.ts). The node rejects most of what they send, so an attack that fails begins again until
- * its time is over. Each runs in a thread of its own, because one that waits for a response cannot be stopped
- * otherwise.
+ * Runs attacks without credentials against nodes with TLS:
+ *
+ *   node --import ./scripts/ts-loader.mjs test/faults/attacks/anonymous-attack-process.ts PLAN
+ *
+ * PLAN is a `Plan` as JSON. The node rejects most of what the attacks send, so an attack that fails begins
+ * again until its time is over. Each runs in a thread of its own, because an attack that waits for a response
+ * cannot be stopped otherwise. The threads inherit `--import`, and so can load TypeScript.
  */
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { MessagePort } from 'node:worker_threads';
-import { parentPort, Worker, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 
-import type { Attack, Target } from './attack.ts';
+import type { Attack, SizeName, Target } from './attack.ts';
 import { relayTo } from './tls-relay.ts';
+
+interface Plan {
+  readonly names: readonly string[];
+  readonly size: SizeName;
+  /** How long each attack runs. */
+  readonly eachMs: number;
+  readonly nodes: readonly Target[];
+  /** The id of the leader. */
+  readonly leader: string;
+  readonly localAddress: string;
+}
+
+interface WorkerData {
+  readonly name: string;
+  /** The nodes, with the addresses of their relays. */
+  readonly nodes: readonly Target[];
+}
 
 const AGAIN_MS = 10;
 
-const plan: {
-  names: string[];
-  size: 'full' | 'small';
-  eachMs: number;
-  nodes: Target[];
-  leader: string;
-  localAddress: string;
-} = JSON.parse(process.argv[2] ?? '');
+const plan: Plan = JSON.parse(process.argv[2] ?? '');
 if (parentPort === null) await runAll();
 else await repeat(workerData, parentPort);
 
@@ -43,7 +55,7 @@ async function runAll() {
   process.exit(0);
 }
 
-async function repeat({ name, nodes }: { name: string; nodes: Target[] }, parent: MessagePort) {
+async function repeat({ name, nodes }: WorkerData, parent: MessagePort) {
   const { attack }: { attack: Attack } = await import(new URL(`kinds/${name}.ts`, import.meta.url).href);
   const leader = nodes.find(({ id }) => id === plan.leader);
   if (leader === undefined) throw new Error(`no node ${plan.leader}`);

@@ -9,69 +9,74 @@ import { constants, setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import { Cluster } from '../../support/harness/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { nodeArgs } from '../../support/node-args.ts';
 
-/**
- * A node's
- *   addresses, as `host:port`
- */
-export type Target = { readonly id: string; readonly client: string; readonly peer: string };
-
-export interface AttackContext {
-  cluster: { readonly nodes: readonly Target[]; readonly endpoints: string };
-  /** When the attack begins */
-  leader: Target;
-  /** `full` or `small` of the attack */
-  size: any;
-  /** What the attacker connects from; honest clients use 127.0.0.1 */
-  localAddress: string;
-  signal: AbortSignal;
+/** A node and its addresses, as `host:port`. */
+export interface Target {
+  readonly id: string;
+  readonly client: string;
+  readonly peer: string;
 }
 
-export interface Attack {
-  title: string;
+export interface TargetCluster {
+  readonly nodes: readonly Target[];
+  readonly endpoints: string;
+}
+
+export type SizeName = 'full' | 'small';
+
+/** The parameters of any attack, such as its number of connections. */
+type AnySize = Readonly<Record<string, unknown>>;
+
+export interface AttackContext<Size = AnySize> {
+  readonly cluster: TargetCluster;
+  /** The leader when the attack begins. */
+  readonly leader: Target;
+  /** The attack's `full` or `small` parameters. */
+  readonly size: Size;
+  /** The address that the attacker connects from. Honest clients use 127.0.0.1. */
+  readonly localAddress: string;
+  readonly signal: AbortSignal;
+}
+
+export interface Attack<Size = AnySize> {
+  readonly title: string;
+  /** The size that crashed a node or blocked other clients before the fix. */
+  readonly full: Size;
+  /** A size that did the same to nodes with a small heap. Absent if that takes a minute. */
+  readonly small?: Size;
+  /** Additional arguments of `quorate start`, for the small size. */
+  readonly nodeArgs?: readonly string[];
+  /** The heap limit of each node, for the small size. Defaults to `HEAP_MIB`. */
+  readonly heapMiB?: number;
   /**
-   * The size that ended a node or blocked other clients
-   * before the fix
+   * Whether the attack fills the store. All writes are then rejected for a while, and a leader without space
+   * transfers its leadership, so throughput and leader changes are not checked.
    */
-  full: Readonly<Record<string, unknown>>;
-  /**
-   * A size that did the same to nodes with a small heap;
-   * absent where it takes a minute
-   */
-  small?: Readonly<Record<string, unknown>>;
-  /** More arguments of `quorate start`, for the small size */
-  nodeArgs?: readonly string[];
-  /** Of each node, for the small size; HEAP_MIB unless given */
-  heapMiB?: number;
-  /**
-   * All writes are rejected for a while, and a leader without space transfers
-   * its leadership, so throughput and leader changes are not checked
-   */
-  fillsStore?: boolean;
-  /** Some of its clients are honest, so the attack does not run at low priority */
-  isHonest?: boolean;
-  /** Resolves when the attack has done all it can */
-  run: (context: AttackContext) => Promise<void>;
+  readonly fillsStore?: boolean;
+  /** Whether some of the attack's clients are honest. If so, it does not run at low priority. */
+  readonly isHonest?: boolean;
+  /** Resolves when the attack has done all it can. */
+  readonly run: (context: AttackContext<Size>) => Promise<void>;
 }
 
 export interface Outcome {
-  /** Nodes whose process is gone */
-  ended: readonly string[];
-  /** Terms that began meanwhile */
-  elections: number;
-  /** Of the event loop of any node, in processor time */
-  longestTurnMs: number;
-  /** Resident memory of the largest node */
-  peakMiB: number;
-  /** Requests that the nodes rejected for lack of credentials */
-  unauthenticated: number;
-  /** Honest clients' throughput during the attack, as a share of that before */
-  share: number;
+  /** The id and the last output of each node that has exited. */
+  readonly ended: readonly string[];
+  /** The number of terms that began during the attack. */
+  readonly elections: number;
+  /** The longest event-loop turn of any node, in CPU time. */
+  readonly longestTurnMs: number;
+  /** The peak resident memory of the largest node. */
+  readonly peakMiB: number;
+  /** The number of requests that the nodes rejected for lack of credentials. */
+  readonly unauthenticated: number;
+  /** The throughput of honest clients during the attack, as a share of their throughput before it. */
+  readonly share: number;
 }
 
 const ATTACKS = fileURLToPath(new URL('kinds/', import.meta.url));
@@ -98,7 +103,7 @@ const MIN_SHARE = 1 / 3;
 const MAX_PEAK_MIB = 1_536;
 
 /** Describes each violated limit of docs/reference/limits.md that must hold on a machine of any speed. */
-export function violationsOf({ ended, peakMiB }: Outcome) {
+export function violationsOf({ ended, peakMiB }: Outcome): string[] {
   return [
     ...ended.map((each) => `a node ended: ${each}`),
     ...(peakMiB > MAX_PEAK_MIB ? [`a node used ${peakMiB} MiB of memory`] : []),
@@ -109,7 +114,7 @@ export function violationsOf({ ended, peakMiB }: Outcome) {
 export function missesOf(
   { elections, longestTurnMs: turnMs, share }: Outcome,
   { fillsStore = false }: Pick<Attack, 'fillsStore'>,
-) {
+): string[] {
   return [
     ...(elections > 0 && !fillsStore ? [`the leader changed: ${elections} new terms`] : []),
     ...(turnMs > MAX_TURN_MS ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
@@ -119,8 +124,8 @@ export function missesOf(
   ];
 }
 
-/** The names of all attacks. */
-export async function attackNames() {
+/** Returns the names of all attacks. */
+export async function attackNames(): Promise<string[]> {
   const files = await readdir(ATTACKS);
   return files.filter((file) => file.endsWith('.ts')).map((file) => path.basename(file, '.ts'));
 }
@@ -130,12 +135,8 @@ export async function attackNamed(name: string): Promise<Attack> {
   return attack;
 }
 
-/** `change` replaces parts of the attack's size, such as `forMs`. */
-export async function runAttack(
-  name: string,
-  size: 'full' | 'small',
-  change: Readonly<Record<string, unknown>> = {},
-): Promise<Outcome> {
+/** Runs one attack. `change` replaces parts of the attack's size, such as `forMs`. */
+export async function runAttack(name: string, size: SizeName, change: AnySize = {}): Promise<Outcome> {
   const attack = await attackNamed(name);
   return await measure(attack, { size, tls: false }, (cluster, leader) => {
     const target = { cluster, leader, size: { ...attack[size], ...change }, localAddress: ATTACKER_ADDRESS };
@@ -144,21 +145,18 @@ export async function runAttack(
 }
 
 /** Runs attacks one after another against nodes with TLS, without a certificate or token. */
-export async function runAnonymously(names: readonly string[], size: 'full' | 'small'): Promise<Outcome> {
+export async function runAnonymously(names: readonly string[], size: SizeName): Promise<Outcome> {
   return await measure({}, { size, tls: true }, ({ nodes }, { id: leader }) => {
     const plan = { names, size, eachMs: ANONYMOUS_MS[size], nodes, leader, localAddress: ATTACKER_ADDRESS };
     return nodeArgs(ANONYMOUS_ATTACKER, JSON.stringify(plan));
   });
 }
 
-/**
- * @param attacker returns the
- * arguments of its process
- */
+/** Measures an attack on a new cluster. `attacker` returns the arguments of the attacking process. */
 async function measure(
   attack: Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>,
-  { size, tls }: { size: 'full' | 'small'; tls: boolean },
-  attacker: (cluster: AttackContext['cluster'], leader: Target) => readonly string[],
+  { size, tls }: { size: SizeName; tls: boolean },
+  attacker: (cluster: TargetCluster, leader: Target) => readonly string[],
 ): Promise<Outcome> {
   const isSmall = size === 'small';
   const heap = isSmall ? ` --max-old-space-size=${attack.heapMiB ?? HEAP_MIB}` : '';
@@ -219,14 +217,14 @@ class HonestClients {
   #acknowledged = 0;
   #sinceMs = performance.now();
   #isStopped = false;
-  #loops: readonly Promise<void>[];
+  readonly #loops: readonly Promise<void>[];
 
-  constructor(clients: readonly Awaited<ReturnType<typeof connect>>[]) {
+  constructor(clients: readonly Db[]) {
     this.#loops = clients.map((db, place) => this.#write(db, place));
   }
 
-  /** @param tls the directory with a client's certificates */
-  static async start(endpoints: string, tls: string | null) {
+  /** Connects the clients. `tls` is the directory with a client's certificates, or null without TLS. */
+  static async start(endpoints: string, tls: string | null): Promise<HonestClients> {
     const options = tls === null ? {} : { tls };
     return new HonestClients(
       await Promise.all(Array.from({ length: HONEST_CLIENTS }, () => connect(endpoints, options))),
@@ -234,7 +232,7 @@ class HonestClients {
   }
 
   /** Returns the acknowledged writes per second since the last call. */
-  takeRate() {
+  takeRate(): number {
     const nowMs = performance.now();
     const rate = (this.#acknowledged * 1_000) / (nowMs - this.#sinceMs);
     this.#acknowledged = 0;
@@ -243,18 +241,18 @@ class HonestClients {
   }
 
   /** Resolves when a further write is acknowledged. */
-  async served() {
+  async served(): Promise<void> {
     const before = this.#acknowledged;
     await waitFor('a write of an honest client', () => this.#acknowledged > before || undefined);
   }
 
-  async stop() {
+  async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#loops);
   }
 
   /** Writes until stopped. A rejected write is not an error; it only lowers the measured throughput. */
-  async #write(db: Awaited<ReturnType<typeof connect>>, place: number) {
+  async #write(db: Db, place: number) {
     for (let count = 0; !this.#isStopped; count += 1) {
       const written = await db.put(`honest/${place}`, String(count)).catch(() => null);
       if (written === null) await pause(10);

@@ -5,12 +5,8 @@
 
 import type { AnyQuery, KeyRange, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { Random } from '../../support/random.ts';
-
-const dist = new URL('../../../dist/wire/', import.meta.url);
-const { encodeOperation }: typeof import('../../../src/wire/operations/operation-codec.ts') = await import(
-  new URL('operations/operation-codec.js', dist).href
-);
 
 const PREFIX = 'costly/';
 const TIMEOUT_MS = 5_000;

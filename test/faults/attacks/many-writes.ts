@@ -2,23 +2,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import type { AttackContext } from './attack.ts';
 import { connectRaw } from './raw-client.ts';
-
-const dist = new URL('../../../dist/wire/', import.meta.url);
-const { encodeClientMessages }: typeof import('../../../src/wire/messages/client-codec.ts') = await import(
-  new URL('messages/client-codec.js', dist).href
-);
-const { encodeOperation }: typeof import('../../../src/wire/operations/operation-codec.ts') = await import(
-  new URL('operations/operation-codec.js', dist).href
-);
 
 const TIMEOUT_MS = 30_000;
 /** The number of unanswered requests per connection. */
 const MAX_EACH = 1_000;
 const REST_MS = 50;
 
-/** A frame with these writes, whose ids follow `firstId`. */
-export function frameOf(operations: readonly Operation[], firstId = 1, session = 0n) {
+/** Returns a frame with these writes, whose ids begin at `firstId`. */
+export function frameOf(operations: readonly Operation[], firstId = 1, session = 0n): Uint8Array {
   return encodeClientMessages(
     operations.map((operation, at) => ({
       type: 'write',
@@ -32,22 +27,14 @@ export function frameOf(operations: readonly Operation[], firstId = 1, session =
 }
 
 /**
- * Sends each operation once. Then keeps the connections open for this time, so that the node can process all
- * of them.
+ * Sends each operation once. Then keeps the connections open for `lingerMs`, so that the node can process
+ * all of them.
  */
 export async function writeAll(
-  {
-    leader,
-    localAddress,
-    signal,
-  }: {
-    readonly leader: { readonly client: string };
-    readonly localAddress: string;
-    readonly signal: AbortSignal;
-  },
+  { leader, localAddress, signal }: Pick<AttackContext, 'leader' | 'localAddress' | 'signal'>,
   operations: readonly Operation[],
   lingerMs: number,
-) {
+): Promise<void> {
   const sockets = [];
   for (let from = 0; from < operations.length && !signal.aborted; from += MAX_EACH) {
     const socket = await connectRaw(leader.client, localAddress);

@@ -30,7 +30,7 @@ const VALUES: readonly ((random: Random) => unknown)[] = [
   () => ({ __proto__: null, constructor: 1 }),
 ];
 
-export function mutatedFrame(random: Random, frame: Uint8Array) {
+export function mutatedFrame(random: Random, frame: Uint8Array): Buffer {
   const changes = 1 + random.below(3);
   let message = unpack(frame);
   for (let change = 0; change < changes; change += 1) message = mutated(random, message);
@@ -86,7 +86,7 @@ export function mutatedJson(random: Random, value: unknown): unknown {
 }
 
 /** Cuts the bytes short, or changes one. */
-export function corrupt(random: Random, bytes: Uint8Array) {
+export function corrupt(random: Random, bytes: Uint8Array): Buffer {
   const copy = Buffer.from(bytes);
   const place = random.below(copy.length);
   if (random.below(2) === 0) return copy.subarray(0, place);
@@ -136,7 +136,7 @@ const HEADERS = [
   'Authorization: Bearer x',
 ];
 
-export function mutatedRequest(random: Random, host: string) {
+export function mutatedRequest(random: Random, host: string): string {
   const word = () => (random.below(20) === 0 ? 'x'.repeat(LONG) : random.of(WORDS));
   const query = Array.from({ length: random.below(4) }, () => `${random.of(NAMES)}=${word()}`).join('&');
   const headers = Array.from({ length: random.below(4) }, () => `${random.of(HEADERS)}\r\n`).join('');

@@ -22,18 +22,15 @@ function withHeader(type: number, bytes: Uint8Array) {
   return Buffer.concat([Buffer.of(type), uint(bytes.length, 4), bytes]);
 }
 
-/** Big-endian. */
-export function uint(value: number, length: number) {
+/** Encodes an unsigned big-endian integer of `length` bytes. */
+export function uint(value: number, length: number): Buffer {
   const bytes = Buffer.alloc(length);
   bytes.writeUIntBE(value, Math.max(0, length - 6), Math.min(6, length));
   return bytes;
 }
 
-/**
- * Connects and sends the hello. The node's responses are read and ignored.
- * @param address `host:port`
- */
-export async function connectRaw(address: string, localAddress: string) {
+/** Connects to `address` (`host:port`) and sends the hello. The node's responses are read and ignored. */
+export async function connectRaw(address: string, localAddress: string): Promise<WebSocket> {
   const socket = new WebSocket(`ws://${address}`, 'quorate.client.v1', {
     localAddress,
     perMessageDeflate: false,
@@ -45,7 +42,7 @@ export async function connectRaw(address: string, localAddress: string) {
 }
 
 /** Resolves when the node has read everything sent so far, which its response to a ping proves. */
-export async function pingRoundTrip(socket: WebSocket) {
+export async function pingRoundTrip(socket: WebSocket): Promise<void> {
   if (socket.readyState !== socket.OPEN) return;
   await new Promise((resolve) => {
     const done = () => resolve(socket.off('close', done).off('pong', done));

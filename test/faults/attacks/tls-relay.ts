@@ -4,11 +4,10 @@ import { connect, createServer } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
 /**
- * Returns a local `host:port` whose connections are passed on to `address`. The relay runs until the process
- * ends.
- * @param localAddress what the relay connects from
+ * Returns a local `host:port` whose connections are passed on to `address`, from `localAddress`. The relay
+ * runs until the process exits.
  */
-export async function relayTo(address: string, localAddress: string) {
+export async function relayTo(address: string, localAddress: string): Promise<string> {
   const [host = '', port] = address.split(':');
   const server = createServer((plain) => {
     const socket = connect({ host, port: Number(port), localAddress }).on('error', () => {});

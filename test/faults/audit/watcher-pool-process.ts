@@ -1,6 +1,9 @@
 /**
  * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost
- * does not delay the test. `node watcher-pool-process.ts HOST:PORT CONNECTIONS WATCHES-EACH FROM`
+ * does not delay the test:
+ *
+ *   node --import ./scripts/ts-loader.mjs test/faults/audit/watcher-pool-process.ts \
+ *     HOST:PORT CONNECTIONS WATCHES-EACH FROM
  *
  * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with
  * the events since the last one: `{"heard":[[key, revision, at], …],"ended":[why, …]}`. `at` is in
@@ -9,16 +12,15 @@
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 
+import type * as ClientCodec from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type * as Versions from '../../../src/wire/versions.ts';
 
+/** Loads from `dist`, because scripts/bench/many-clients.ts times this process, including its startup. */
 const built = async (name: string) =>
   await import(new URL(`../../../dist/wire/${name}.js`, import.meta.url).href);
-const {
-  decodeServerFrame,
-  encodeClientMessages,
-}: typeof import('../../../src/wire/messages/client-codec.ts') = await built('messages/client-codec');
-const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL }: typeof import('../../../src/wire/versions.ts') =
-  await built('versions');
+const { decodeServerFrame, encodeClientMessages }: typeof ClientCodec = await built('messages/client-codec');
+const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL }: typeof Versions = await built('versions');
 
 const [address = '', ...numbers] = process.argv.slice(2);
 const [connections = 0, watchesEach = 0, from = 0] = numbers.map(Number);
@@ -39,7 +41,7 @@ const RETRY_MS = 500;
  */
 const PING_MS = 15_000;
 
-let heard: [string, number, number][] = [];
+let heard: [key: string, revision: number, at: number][] = [];
 let ended: string[] = [];
 let standing = 0;
 let next = 0;
@@ -55,7 +57,7 @@ function join() {
   if (next === connections) return;
   const connection = next;
   next += 1;
-  const told = new Set();
+  const told = new Set<number>();
   /** The first revision that each watch has not received. */
   const due = Array.from({ length: watchesEach }, () => from);
   const socket = new WebSocket(`ws://${address}`, CLIENT_SUBPROTOCOL, { perMessageDeflate: false });

@@ -22,6 +22,19 @@ import { PowerCutsUnsupported } from './missing.ts';
 
 export type FileSystem = keyof typeof FILE_SYSTEMS;
 
+export interface Disk {
+  readonly file: string;
+  /** The mount point. */
+  readonly dir: string;
+}
+
+interface FileSystemCommands {
+  /** The program that creates the file system, and its arguments. */
+  readonly make: readonly string[];
+  /** The options for `mount -o`. */
+  readonly mount: string;
+}
+
 /** Not in /tmp, which can be a file system in memory, where a sync takes no time. */
 const PARENT = '/var/tmp';
 /** All files are sparse: they use only the space of written data. */
@@ -43,9 +56,9 @@ const FILE_SYSTEMS = {
 
 /** Contains the racks. */
 export class MachineRoom {
-  readonly dir;
-  #fileSystem;
-  #leftovers;
+  readonly dir: string;
+  readonly #fileSystem: FileSystem;
+  readonly #leftovers: Leftovers;
   #racks = 0;
 
   constructor(dir: string, fileSystem: FileSystem, leftovers: Leftovers) {
@@ -55,10 +68,10 @@ export class MachineRoom {
   }
 
   /**
-   * Throws PowerCutsUnsupported if this machine does not support such disks.
-   * @param fileSystem of the disks
+   * Creates a room whose disks use `fileSystem`. Throws `PowerCutsUnsupported` if this machine does not
+   * support such disks.
    */
-  static async open(fileSystem: FileSystem) {
+  static async open(fileSystem: FileSystem): Promise<MachineRoom> {
     const dir = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
     const leftovers = new Leftovers();
     leftovers.addDirectory(dir);
@@ -76,7 +89,7 @@ export class MachineRoom {
   }
 
   /** Creates a rack with this number of empty disks. */
-  async newRack(disks: number) {
+  async newRack(disks: number): Promise<Rack> {
     const rack = this.#nextRack(disks);
     await makeFileSystem(rack.file, ROOM_BYTES, XFS);
     await mountFile(rack.file, rack.dir, XFS);
@@ -87,22 +100,22 @@ export class MachineRoom {
   }
 
   /** Returns a copy with the state after a power cut at this moment. The original continues. */
-  async afterPowerCut(rack: Rack) {
+  async afterPowerCut(rack: Rack): Promise<Rack> {
     const copy = this.#nextRack(rack.disks.length);
     await copyFile(rack.file, copy.file, constants.COPYFILE_FICLONE_FORCE);
     await mountFile(copy.file, copy.dir, XFS);
     return await this.#mountDisks(copy);
   }
 
-  /** The rack must not be in use. */
-  async discard({ file, dir, disks }: Rack) {
+  /** Unmounts and deletes a rack, which must not be in use. */
+  async discard({ file, dir, disks }: Rack): Promise<void> {
     await Promise.all(disks.map((disk) => run('umount', [disk.dir])));
     await run('umount', [dir]);
     await rm(file);
   }
 
-  /** Also removes all racks. */
-  async close() {
+  /** Removes the room and all its racks. */
+  async close(): Promise<void> {
     await this.#leftovers.close();
   }
 
@@ -122,9 +135,10 @@ export class MachineRoom {
 
 /** The disks of all machines, as files on a file system that is itself a file. */
 export class Rack {
-  readonly file;
-  /** Where it is mounted. */ readonly dir;
-  readonly disks;
+  readonly file: string;
+  /** The mount point. */
+  readonly dir: string;
+  readonly disks: readonly Disk[];
 
   constructor(file: string, dir: string, disks: number) {
     this.file = file;
@@ -136,7 +150,7 @@ export class Rack {
   }
 
   /** Writes both caches of every disk, as operating systems occasionally do by themselves. */
-  async writeOut() {
+  async writeOut(): Promise<void> {
     for (const { dir } of this.disks) await run('sync', ['--file-system', dir]);
   }
 }
@@ -161,14 +175,14 @@ async function createLoopDeviceNodes() {
 async function makeFileSystem(
   file: string,
   bytes: number,
-  { make: [program = '', ...args] }: { make: readonly string[] },
+  { make: [program = '', ...args] }: FileSystemCommands,
 ) {
   await writeFile(file, '');
   await truncate(file, bytes);
   await run(findProgram(program) ?? program, [...args, file]);
 }
 
-async function mountFile(file: string, dir: string, { mount }: { mount: string }) {
+async function mountFile(file: string, dir: string, { mount }: FileSystemCommands) {
   await mkdir(dir);
   await run('mount', ['-o', mount, file, dir]);
 }

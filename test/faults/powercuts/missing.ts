@@ -5,18 +5,15 @@ import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../../support/engin
  * to do.
  */
 export class PowerCutsUnsupported extends Error {
-  /** @param why whole sentences */
+  /** `why` consists of whole sentences. */
   constructor(why: string) {
     super(`The power cannot be cut here. ${why}`);
     this.name = 'PowerCutsUnsupported';
   }
 }
 
-/**
- * Installs missing tools if run as root on Debian.
- * @param print each package, before
- */
-export async function provideDiskTools(print: (line: string) => void) {
+/** Installs missing tools if run as root on Debian. Calls `print` before it installs each package. */
+export async function provideDiskTools(print: (line: string) => void): Promise<void> {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) {
     throw new PowerCutsUnsupported(
       'It needs its own disks (loop devices, XFS), which requires root on Linux.',

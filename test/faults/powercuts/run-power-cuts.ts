@@ -1,43 +1,36 @@
 /** Simulates power cuts under load in sequence, and checks the data after each. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pass } from 'node:timers/promises';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
 import type { MachineRoom } from './disks.ts';
 import { PowerCutsUnsupported } from './missing.ts';
 import { Site } from './site.ts';
-import type { Database, Notes } from './writers.ts';
-import { findLostWrites, Writers } from './writers.ts';
+import { findLostWrites, type Notes, Writers } from './writers.ts';
 
 export interface Plan {
-  cuts: number;
-  nodes: number;
-  /** Of when the power goes; what the nodes do then is up to them */
-  seed: number;
-  /** Every sync of the nodes is skipped and said to have worked */
-  noFsync?: boolean;
+  readonly cuts: number;
+  readonly nodes: number;
+  /** Determines when the power is cut, but not what the nodes are doing at that moment. */
+  readonly seed: number;
+  /** Whether every sync of the nodes is skipped and reported as successful. */
+  readonly noFsync?: boolean;
 }
 
 export interface Verdict {
-  /** From 1 */
-  cut: number;
-  /** Under load */
-  afterMs: number;
-  /**
-   * While the nodes came back the power failed once more; null: it did
-   * not
-   */
-  againAfterMs: number | null;
-  /** Writes before the cut, from the first round on */
-  acknowledged: number;
-  /** Of those: not there, or not with their revision and value */
-  lost: number;
-  /**
-   * About each of them, and about nodes that do not serve or do not
-   * agree
-   */
-  complaints: readonly string[];
+  /** The number of the power cut, starting at 1. */
+  readonly cut: number;
+  /** The time under load before the power cut. */
+  readonly afterMs: number;
+  /** The time from the restart of the nodes to a second power cut. Null if there was none. */
+  readonly againAfterMs: number | null;
+  /** The number of writes acknowledged before the power cut, including those of earlier rounds. */
+  readonly acknowledged: number;
+  /** The number of acknowledged writes that are missing, or have another revision or value. */
+  readonly lost: number;
+  /** One line for each lost write, and for nodes that do not serve or do not agree. */
+  readonly complaints: readonly string[];
 }
 
 const MAX_LOAD_MS = 1_500;
@@ -48,12 +41,12 @@ const MAX_LOAD_MS = 1_500;
 const MAX_RETURN_MS = 1_000;
 const AGAIN_SHARE = 0.3;
 
-/** @param tell each, once it is known */
+/** Runs the power cuts of a plan, and calls `tell` with each verdict as soon as it is known. */
 export async function runPowerCuts(
   room: MachineRoom,
   { cuts, nodes, seed, noFsync = false }: Plan,
   tell: (verdict: Verdict) => void,
-) {
+): Promise<void> {
   const env = noFsync ? neverSyncing(room.dir) : {};
   const site = await Site.on(room, await room.newRack(nodes), env);
   try {
@@ -117,7 +110,7 @@ async function verify(site: Site, notes: Notes) {
   }
 }
 
-async function withClient<T>({ cluster }: Site, use: (db: Database) => Promise<T>) {
+async function withClient<T>({ cluster }: Site, use: (db: Db) => Promise<T>) {
   const db = await connect(cluster.endpoints);
   try {
     return await use(db);
@@ -126,7 +119,7 @@ async function withClient<T>({ cluster }: Site, use: (db: Database) => Promise<T
   }
 }
 
-/** @param dir for what has to be built */
+/** Returns the environment in which a node skips every sync. Builds the library for that in `dir`. */
 function neverSyncing(dir: string) {
   const faults = buildMachineFaults(dir);
   if ('why' in faults) throw new PowerCutsUnsupported(`The library for faults is missing: ${faults.why}.`);

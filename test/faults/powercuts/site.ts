@@ -7,10 +7,10 @@ export type Env = Readonly<Record<string, string>>;
 
 /** A cluster on disks that can lose power. */
 export class Site {
-  readonly cluster;
-  readonly rack;
-  #room;
-  #env;
+  readonly cluster: Cluster;
+  readonly rack: Rack;
+  readonly #room: MachineRoom;
+  readonly #env: Env;
 
   constructor(room: MachineRoom, rack: Rack, cluster: Cluster, env: Env) {
     this.cluster = cluster;
@@ -19,12 +19,8 @@ export class Site {
     this.#env = env;
   }
 
-  /**
-   * Creates one node per disk, without starting them.
-   * @param env for
-   * every node
-   */
-  static async on(room: MachineRoom, rack: Rack, env: Env) {
+  /** Creates one node per disk, without starting them. Every node gets the variables of `env`. */
+  static async on(room: MachineRoom, rack: Rack, env: Env): Promise<Site> {
     const dataDirs = rack.disks.map(({ dir }) => path.join(dir, 'data'));
     const cluster = await Cluster.plan({ name: 'powercuts', nodes: dataDirs.length, dataDirs, env });
     return new Site(room, rack, cluster, env);
@@ -33,11 +29,11 @@ export class Site {
   /**
    * Returns a copy of the cluster after a power cut at this moment, with other ports. The original continues.
    */
-  async afterPowerCut() {
+  async afterPowerCut(): Promise<Site> {
     return await Site.on(this.#room, await this.#room.afterPowerCut(this.rack), this.#env);
   }
 
-  async dispose() {
+  async dispose(): Promise<void> {
     await this.cluster.dispose();
     await this.#room.discard(this.rack);
   }

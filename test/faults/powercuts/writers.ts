@@ -1,14 +1,9 @@
+import type { Db } from 'quorate-kv';
+
 import { waitFor } from '../../support/harness/wait-for.ts';
 
-export type Database = Awaited<ReturnType<typeof import('quorate-kv').connect>>;
-
-/** The revision that each acknowledged key was given */
+/** The revision of each acknowledged write, by key. */
 export type Notes = ReadonlyMap<string, number>;
-
-/**
- * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
- * value is derived from the key.
- */
 
 const LANES = 32;
 const WAIT_TIMEOUT_MS = 20_000;
@@ -20,14 +15,18 @@ const PREFIX = 'cuts/';
 const LARGE_EVERY = 20;
 const LARGE_REPEATS = 3_000;
 
+/**
+ * Clients that write continuously, and record what was acknowledged. Each write has its own key, and its
+ * value is derived from the key.
+ */
 export class Writers {
-  #db;
-  #notes: Map<string, number> = new Map();
+  readonly #db: Db;
+  readonly #notes = new Map<string, number>();
   #issued = 0;
   #running = false;
-  #lanes: Promise<void>[] = [];
+  #lanes: readonly Promise<void>[] = [];
 
-  constructor(db: Database) {
+  constructor(db: Db) {
     this.#db = db;
   }
 
@@ -37,7 +36,7 @@ export class Writers {
   }
 
   /** Resolves when the first write is acknowledged. */
-  async begin() {
+  async begin(): Promise<void> {
     const before = this.#notes.size;
     this.#running = true;
     this.#lanes = Array.from({ length: LANES }, () => this.#write());
@@ -46,7 +45,7 @@ export class Writers {
   }
 
   /** Resolves when every write has its response. */
-  async rest() {
+  async rest(): Promise<void> {
     this.#running = false;
     await Promise.all(this.#lanes);
   }
@@ -66,8 +65,8 @@ export class Writers {
 }
 
 /** Returns one line for each acknowledged write that is missing or different. */
-export async function findLostWrites(db: Database, notes: Notes) {
-  const missed: Map<string, string> = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
+export async function findLostWrites(db: Db, notes: Notes): Promise<string[]> {
+  const missed = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
   for await (const entry of db.scan({ prefix: PREFIX })) {
     const { key, modRevision } = entry;
     const revision = notes.get(key) ?? modRevision;

@@ -1,7 +1,9 @@
 /**
  * A program that holds a lock and writes under it, to be paused in the meantime (SIGSTOP):
- * `node lock-holder.ts URL LOCK GUARDED TTL_MS`. Reads one command per line from standard input, and answers
- * each with a line of JSON.
+ *
+ *   node --import ./scripts/ts-loader.mjs test/faults/scenarios/lock-holder.ts URL LOCK GUARDED TTL_MS
+ *
+ * Reads one command per line from standard input, and answers each with a line of JSON.
  *
  *   lock          {"token": 7}
  *   write VALUE   {"code": null}, or FENCED if another program holds the lock

@@ -71,7 +71,7 @@ export interface Report {
   readonly measures: readonly Measure[];
   /** One sentence for each violation of safety or progress. A single one fails the test. */
   readonly violations: readonly string[];
-  /** One sentence for each missed bound on time, throughput or a count. See ../../support/trials/trials.ts. */
+  /** One sentence for each missed bound on time, throughput or a count. See test/support/trials/trials.ts. */
   readonly misses: readonly string[];
   readonly seconds: number;
 }

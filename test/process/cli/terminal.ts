@@ -22,9 +22,7 @@ const terminal = spawn(
     process.env['TERMINAL_COMMAND'] ?? `exec ${line.join(' ')}`,
     '/dev/null',
   ],
-  {
-    stdio: 'inherit',
-  },
+  { stdio: 'inherit' },
 );
 // Closes the terminal, which sends SIGHUP to its command.
 process.on('SIGTERM', () => terminal.kill('SIGKILL'));

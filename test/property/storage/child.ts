@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 const HERE = path.dirname(fileURLToPath(import.meta.url));
 
 /**
- * Bundles the program into one JavaScript file, because Node 20 does not run TypeScript. `level` is not
+ * Bundles the program into one JavaScript file, because the tests start it many times. `level` is not
  * included because of its native part.
  */
 export async function buildChild(dir: string): Promise<string> {

@@ -5,6 +5,7 @@ import { ARCHIVE } from './archive.ts';
 import { CLIENT } from './client.ts';
 import { HISTORIES } from './histories.ts';
 import { KV } from './kv.ts';
+import type { Mutant } from './mutant.ts';
 import { PLACEMENT } from './placement.ts';
 import { PROGRESS } from './progress.ts';
 import { QUEUES } from './queues.ts';
@@ -15,7 +16,7 @@ import { STORAGE } from './storage.ts';
 import { TRANSACTIONS } from './transactions.ts';
 import { WIRE } from './wire.ts';
 
-export const MUTANTS = [
+export const MUTANTS: readonly Mutant[] = [
   ...CLIENT,
   ...HISTORIES,
   ...KV,
@@ -33,9 +34,10 @@ export const MUTANTS = [
   ...WIRE,
 ];
 
-export function mutantNamed(name: string) {
+export function mutantNamed(name: string): Mutant {
   const mutant = MUTANTS.find((each) => each.name === name);
-  if (mutant === undefined)
+  if (mutant === undefined) {
     throw new Error(`no mutant is called "${name}"; test/simulator/mutants lists them`);
+  }
   return mutant;
 }

@@ -5,7 +5,8 @@ function violates(kind: string, invariant: string, firstSeed: number): Detector 
 }
 
 /**
- * Mutants with which a client, failovers or a faulty minority hold up the others (test/simulator/swarm/progress).
+ * Mutants with which a client, failovers or a faulty minority hold up the others
+ * (test/simulator/swarm/progress).
  */
 export const PROGRESS: readonly Mutant[] = [
   {

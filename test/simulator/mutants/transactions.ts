@@ -13,7 +13,8 @@ function violates(invariant: string): Detector {
 }
 
 /**
- * Mutants in the range reads and deletes of `transact`: at least one for each invariant of test/simulator/swarm/transact.
+ * Mutants in the range reads and deletes of `transact`: at least one for each invariant of
+ * test/simulator/swarm/transact.
  */
 export const TRANSACTIONS: readonly Mutant[] = [
   {

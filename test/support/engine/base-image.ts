@@ -1,7 +1,5 @@
-import { attempt, run } from './command.ts';
+import { attempt, type Env, run } from './command.ts';
 import { EngineMissing } from './missing.ts';
-
-export type Env = Readonly<Record<string, string>>;
 
 const BUILT = new URL('../../../dist/testing/containers/', import.meta.url).href;
 /**

@@ -1,13 +1,13 @@
-import { linesOf, run } from './command.ts';
+import { type Env, linesOf, run } from './command.ts';
 
 /** The label of every container, network and volume of the container tests. */
 export const LABEL = 'dev.quorate.test';
 
 /**
- * Removes everything with our label. Networks and volumes are removed after the containers that use them.
- * @returns how many things there were
+ * Removes all containers, networks and volumes with our label, and returns their number. Networks and volumes
+ * are removed after the containers that use them.
  */
-export async function removeLeftovers(env: Readonly<Record<string, string>>): Promise<number> {
+export async function removeLeftovers(env: Env): Promise<number> {
   const filter = ['--quiet', '--filter', `label=${LABEL}`];
   const containers = linesOf(await run('docker', ['ps', '--all', ...filter], { env }));
   if (containers.length > 0) await run('docker', ['rm', '--force', '--volumes', ...containers], { env });

@@ -1,15 +1,17 @@
 import { execFile } from 'node:child_process';
 
+/** Environment variables, in addition to those of this process. */
+export type Env = Readonly<Record<string, string>>;
+
 export interface CommandOptions {
-  /** More variables */
-  env?: Readonly<Record<string, string>>;
-  cwd?: string;
-  /** For its standard input */
-  input?: string | Uint8Array;
-  /** Also copies its standard error to that of this process */
-  showsStderr?: boolean;
-  /** The program is killed after this time, and counts as failed */
-  timeoutMs?: number;
+  readonly env?: Env;
+  readonly cwd?: string;
+  /** The program's standard input. */
+  readonly input?: string | Uint8Array;
+  /** Also copies the program's standard error to that of this process. */
+  readonly showsStderr?: boolean;
+  /** The program is killed after this time, and counts as failed. */
+  readonly timeoutMs?: number;
 }
 
 export class CommandFailed extends Error {
@@ -55,7 +57,11 @@ export function run(
 }
 
 /** Like `run`, but returns null if the program fails. */
-export async function attempt(program: string, args: readonly string[], options?: CommandOptions) {
+export async function attempt(
+  program: string,
+  args: readonly string[],
+  options?: CommandOptions,
+): Promise<string | null> {
   try {
     return await run(program, args, options);
   } catch (error) {
@@ -65,6 +71,6 @@ export async function attempt(program: string, args: readonly string[], options?
 }
 
 /** The lines that are not empty. */
-export function linesOf(text: string) {
+export function linesOf(text: string): string[] {
   return text.split('\n').filter((line) => line.trim() !== '');
 }

@@ -1,7 +1,5 @@
 /** Provides a Docker Engine: the one that is running, or a separate one for this run. */
-
-import type { ChildProcessByStdio } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
@@ -13,10 +11,10 @@ import { EngineMissing } from './missing.ts';
 import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from './system-packages.ts';
 
 export interface Engine {
-  /** For DOCKER_HOST */
-  host: string;
-  /** Nothing for an engine that was there before */
-  stop: () => Promise<void>;
+  /** The value for DOCKER_HOST. */
+  readonly host: string;
+  /** Does nothing if the engine was already running. */
+  readonly stop: () => Promise<void>;
 }
 
 /** Separate from the directories of an installed Docker. */
@@ -70,7 +68,7 @@ async function askEngine(): Promise<Engine | { readonly advice: string }> {
 }
 
 /** This run holds the lock, so a running daemon in our directory was left by a run that crashed. */
-async function endLeftover(print: (line: string) => void) {
+async function endLeftover(print: (line: string) => void): Promise<void> {
   const pid = daemonPid();
   if (pid === null) return;
   print(`ending the dockerd that a crashed run left (pid ${pid})`);
@@ -115,7 +113,7 @@ export async function startEngine(print: (line: string) => void): Promise<Engine
   return { host: HOST, stop };
 }
 
-function daemonArgs() {
+function daemonArgs(): string[] {
   const places = [
     '--host',
     HOST,
@@ -133,7 +131,7 @@ function daemonArgs() {
 }
 
 /** Rejects with dockerd's errors if it ends. */
-function untilReady(child: ChildProcessByStdio<null, null, Readable>) {
+function untilReady(child: ChildProcessByStdio<null, null, Readable>): Promise<void> {
   const lines: string[] = [];
   return new Promise((resolve, reject) => {
     child.once('error', (error) => reject(new EngineMissing(`dockerd does not start: ${error.message}`)));
@@ -147,7 +145,7 @@ function untilReady(child: ChildProcessByStdio<null, null, Readable>) {
     createInterface({ input: child.stderr }).on('line', (line) => {
       if (!/ level=(?:info|warning) /u.test(line)) lines.push(line);
       if (lines.length > LINES_KEPT) lines.shift();
-      if (line.includes(READY)) resolve(undefined);
+      if (line.includes(READY)) resolve();
     });
   });
 }

@@ -1,16 +1,15 @@
 /** Provides the Docker Engine, the image and the tools for tests in containers while a function runs. */
 
 import { removeLeftovers } from './cleanup.ts';
+import type { Env } from './command.ts';
 import { findEngine, startEngine } from './daemon.ts';
 import { holdLock } from './lock.ts';
 import { provideImage } from './node-image.ts';
 import { FAULT_TOOLS, provide } from './system-packages.ts';
 
-export type Env = Readonly<Record<string, string>>;
-
 /**
- * If an outer command has already provided an engine, this uses it and leaves the cleanup to that command.
- * @param use with the variables that tell where the engine and the image are
+ * Calls `use` with the environment variables that tell where the engine and the image are. If an outer
+ * command has already provided an engine, this uses it and leaves the cleanup to that command.
  */
 export async function withEngine<T>(
   use: (env: Env) => Promise<T>,
@@ -33,7 +32,11 @@ export async function withEngine<T>(
   }
 }
 
-async function withImage<T>(host: string, use: (env: Env) => Promise<T>, print: (line: string) => void) {
+async function withImage<T>(
+  host: string,
+  use: (env: Env) => Promise<T>,
+  print: (line: string) => void,
+): Promise<T> {
   const env = {
     DOCKER_HOST: host,
     // Ports are open on this machine. Otherwise testcontainers looks for the default bridge, which our engine

@@ -1,5 +1,4 @@
-import type { Socket } from 'node:net';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 
 import { EngineMissing } from './missing.ts';
 
@@ -14,7 +13,7 @@ const GREETING_TIMEOUT_MS = 10_000;
 /**
  * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is
  * a listening port: every user can take it, and the system releases it when its holder ends.
- * @returns releases it
+ * Returns a function that releases the lock.
  */
 export async function holdLock(print: (line: string) => void): Promise<() => void> {
   for (;;) {
@@ -24,7 +23,7 @@ export async function holdLock(print: (line: string) => void): Promise<() => voi
   }
 }
 
-/** @returns null if the port is taken */
+/** Returns a function that releases the lock, or null if the port is taken. */
 function tryLock(): Promise<(() => void) | null> {
   const waiting: Socket[] = [];
   const server = createServer((socket) => {

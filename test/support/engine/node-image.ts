@@ -7,9 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { ensureBaseImage, imageId } from './base-image.ts';
-import { linesOf, run } from './command.ts';
-
-export type Env = Readonly<Record<string, string>>;
+import { type Env, linesOf, run } from './command.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const REPOSITORY = 'localhost/quorate-test';
@@ -19,7 +17,7 @@ const NOT_LOADED = /\.(?:d\.ts|map)$/u;
 const HASH_CHARS = 16;
 const PROGRESS_INTERVAL_MS = 10_000;
 
-/** @returns the name of the image */
+/** Builds the image unless it exists, and returns its name. */
 export async function provideImage(env: Env, print: (line: string) => void): Promise<string> {
   const base = await ensureBaseImage(env);
   const files = filesOfImage();
@@ -34,11 +32,11 @@ export async function provideImage(env: Env, print: (line: string) => void): Pro
 }
 
 /** Returns the files that the Dockerfile copies, relative to the root of the repository. */
-export function filesOfImage() {
+export function filesOfImage(): string[] {
   return ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
 }
 
-async function build(name: string, base: string, files: readonly string[], env: Env) {
+async function build(name: string, base: string, files: readonly string[], env: Env): Promise<void> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
   try {
     const context = path.join(dir, 'context.tar');
@@ -74,15 +72,15 @@ function productionPackages(): readonly string[] {
   return found;
 }
 
-function digestOf(baseId: string, files: readonly string[]) {
+function digestOf(baseId: string, files: readonly string[]): string {
   const hash = createHash('sha256').update(baseId);
   for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(path.join(ROOT, file)));
   return hash.digest('hex').slice(0, HASH_CHARS);
 }
 
 /**
- * Excludes packages in nested node_modules, which have their own entries in the lock file.
- * @returns relative to the root, in order
+ * Returns the sorted paths of the files in `dir`, relative to the root. Excludes packages in nested
+ * node_modules, which have their own entries in the lock file.
  */
 function filesIn(dir: string): readonly string[] {
   const top = path.join(ROOT, dir);
@@ -95,7 +93,7 @@ function filesIn(dir: string): readonly string[] {
 }
 
 /** Removes images of earlier builds. Their layers were kept for the build of this one. */
-async function removeOlder(env: Env) {
+async function removeOlder(env: Env): Promise<void> {
   const names = linesOf(
     await run('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', REPOSITORY], { env }),
   );

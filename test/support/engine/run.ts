@@ -1,12 +1,16 @@
 /**
- * `node test/support/engine/run.ts COMMAND ARG…` runs a command with an engine and a node's image, and exits
- * with its code. The image is made from `dist`, so this first builds if `dist` is missing or stale.
+ * Runs a command with an engine and a node's image, and exits with its code. The image is made from `dist`,
+ * so this first builds if `dist` is missing or stale.
+ *
+ *   node --import ./scripts/ts-loader.mjs test/support/engine/run.ts COMMAND ARG…
  */
+
 import { spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { nodeArgs } from '../node-args.ts';
+import type { Env } from './command.ts';
 import { withEngine } from './engine.ts';
 import { EngineMissing } from './missing.ts';
 
@@ -16,9 +20,11 @@ const BUILD = fileURLToPath(new URL('../../../scripts/build/build.ts', import.me
 const [command, ...args] = process.argv.slice(2);
 process.exitCode = await main();
 
-async function main() {
+async function main(): Promise<number> {
   if (command === undefined) {
-    process.stderr.write('usage: node test/support/engine/run.ts COMMAND ARG…\n');
+    process.stderr.write(
+      'usage: node --import ./scripts/ts-loader.mjs test/support/engine/run.ts COMMAND ARG…\n',
+    );
     return 2;
   }
   const { status } = spawnSync(process.execPath, nodeArgs(BUILD), { stdio: 'inherit' });
@@ -32,7 +38,7 @@ async function main() {
   }
 }
 
-function execute(program: string, env: Readonly<Record<string, string>>): Promise<number> {
+function execute(program: string, env: Env): Promise<number> {
   // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans
   // up.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});

@@ -6,14 +6,11 @@ import path from 'node:path';
 import { attempt, CommandFailed, linesOf, run } from './command.ts';
 
 export interface Requirement {
-  /**
-   * Its name, or the absolute path of a file that shows that the packages are
-   * installed
-   */
-  program: string;
-  packages: readonly string[];
-  /** Only some faults need it */
-  optional?: boolean;
+  /** The program's name, or the absolute path of a file that shows that the packages are installed. */
+  readonly program: string;
+  readonly packages: readonly string[];
+  /** True if only some faults need the program. */
+  readonly optional?: boolean;
 }
 
 export const COMPILER: Requirement = { program: 'cc', packages: ['gcc', 'libc6-dev'], optional: true };
@@ -67,7 +64,7 @@ export const ENGINE_PROGRAMS: readonly Requirement[] = [
 ];
 
 /** Returns true for root on Debian and its derivatives. */
-function mayInstall() {
+function mayInstall(): boolean {
   return process.getuid?.() === 0 && existsSync('/etc/debian_version') && findProgram('apt-get') !== null;
 }
 
@@ -90,12 +87,12 @@ export async function provide(
   return missingOf(requirements);
 }
 
-export function missingOf(requirements: readonly Requirement[]) {
+export function missingOf(requirements: readonly Requirement[]): Requirement[] {
   return requirements.filter(({ program }) => findProgram(program) === null);
 }
 
 /** Returns a sentence that names the missing programs and says how to get them. */
-export function howToInstall(missing: readonly Requirement[]) {
+export function howToInstall(missing: readonly Requirement[]): string {
   const programs = missing.map(({ program }) => program).join(', ');
   const command = `apt-get install ${packagesOf(missing).join(' ')}`;
   return mayInstall()
@@ -103,11 +100,11 @@ export function howToInstall(missing: readonly Requirement[]) {
     : `Not found: ${programs}. To install on Debian: \`sudo ${command}\`.`;
 }
 
-function packagesOf(requirements: readonly Requirement[]) {
+function packagesOf(requirements: readonly Requirement[]): string[] {
   return [...new Set(requirements.flatMap(({ packages }) => packages))];
 }
 
-/** @returns its path */
+/** Returns the path of a program, or null if it is not installed. */
 export function findProgram(program: string): string | null {
   const dirs = [
     ...(process.env['PATH'] ?? '').split(':'),
@@ -123,13 +120,13 @@ export function findProgram(program: string): string | null {
 }
 
 /** Debian keeps the servers of each version of PostgreSQL outside of PATH. The newest is first. */
-function postgresDirectories() {
+function postgresDirectories(): string[] {
   const root = '/usr/lib/postgresql';
   const versions = existsSync(root) ? readdirSync(root) : [];
   return versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => path.join(root, version, 'bin'));
 }
 
-/** @returns what went wrong */
+/** Returns why the installation failed, or null if it succeeded. */
 async function install(packages: readonly string[]): Promise<string | null> {
   try {
     await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], {

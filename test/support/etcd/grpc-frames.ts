@@ -3,7 +3,7 @@
  * could.
  */
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 
 const DATA = 0;
 const HEADERS = 1;
@@ -17,7 +17,24 @@ const FRAME_HEADER_BYTES = 9;
 /** `:method: POST` and `:scheme: http` in the static table of HPACK (RFC 7541). */
 const POST = Buffer.of(0x83, 0x86);
 
-export function frame(type: number, flags: number, stream: number, payload: Uint8Array) {
+interface Calls {
+  readonly address: string;
+  readonly localAddress: string;
+  readonly path: string;
+  readonly count: number;
+}
+
+interface RepeatedCalls extends Calls {
+  readonly message: Uint8Array;
+  readonly isOver: () => boolean;
+}
+
+interface EndlessCalls extends Calls {
+  readonly method: string;
+  readonly body?: Buffer;
+}
+
+export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUIntBE(payload.length, 0, 3);
   header.set([type, flags], 3);
@@ -26,12 +43,12 @@ export function frame(type: number, flags: number, stream: number, payload: Uint
 }
 
 /** A header whose name has this index in the static table. */
-function literal(index: number, value: string) {
+function literal(index: number, value: string): Buffer {
   return Buffer.concat([Buffer.of(index, value.length), Buffer.from(value)]);
 }
 
 /** Returns the message behind the prefix of gRPC. */
-export function withPrefix(message: Uint8Array) {
+export function withPrefix(message: Uint8Array): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(message.length, 1);
   return Buffer.concat([prefix, message]);
@@ -48,14 +65,7 @@ export async function repeatCalls({
   message,
   count,
   isOver,
-}: {
-  address: string;
-  localAddress: string;
-  path: string;
-  message: Uint8Array;
-  count: number;
-  isOver: () => boolean;
-}) {
+}: RepeatedCalls): Promise<void> {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), localAddress });
   const headers = Buffer.concat([POST, literal(4, path), literal(1, address)]);
@@ -99,14 +109,7 @@ export async function beginCalls({
   path,
   count,
   body = Buffer.alloc(0),
-}: {
-  address: string;
-  localAddress: string;
-  method: string;
-  path: string;
-  count: number;
-  body?: Buffer;
-}) {
+}: EndlessCalls): Promise<Socket> {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), localAddress }).on('error', () => {});
   const headers = Buffer.concat([

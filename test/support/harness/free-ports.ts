@@ -16,7 +16,7 @@ const ROW_PORTS = 100;
 
 /** Returns `count` ports of 127.0.0.1 on which no process listens now. */
 export async function freePorts(count: number): Promise<number[]> {
-  const ports: Set<number> = new Set();
+  const ports = new Set<number>();
   while (ports.size < count) {
     const port = MIN_LANE + Math.floor(Math.random() * (LANE_PORTS - ROW_PORTS));
     if (!ports.has(port) && (await isFree(port))) ports.add(port);
@@ -37,7 +37,7 @@ export async function freeAddresses(count: number): Promise<string[]> {
  * All addresses in 127/8 belong to this machine (RFC 1122, section 3.2.1.3). Those in 127.0 are left to other
  * programs.
  */
-function ownLoopback() {
+function ownLoopback(): string {
   return `127.${randomInt(1, 255)}.${randomInt(0, 256)}.${randomInt(1, 255)}`;
 }
 

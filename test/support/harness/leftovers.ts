@@ -10,29 +10,29 @@ const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
  * separate process does the work (reaper.ts).
  */
 export class Leftovers {
-  #reaper = spawn(process.execPath, nodeArgs(REAPER), { stdio: ['pipe', 'ignore', 'inherit'] });
+  readonly #reaper = spawn(process.execPath, nodeArgs(REAPER), { stdio: ['pipe', 'ignore', 'inherit'] });
 
   constructor() {
     // A write fails if the reaper has already finished.
     this.#reaper.stdin.on('error', () => {});
   }
 
-  /** @param pid undefined: a process that could not be started */
-  addProcess(pid: number | undefined) {
+  /** `pid` is undefined if the process could not be started. */
+  addProcess(pid: number | undefined): void {
     if (pid !== undefined) this.#reaper.stdin.write(`started ${pid}\n`);
   }
 
   /** Must be called before the system can reuse the process id. */
-  removeProcess(pid: number | undefined) {
+  removeProcess(pid: number | undefined): void {
     if (pid !== undefined) this.#reaper.stdin.write(`exited ${pid}\n`);
   }
 
   /** Also unmounts all disks in the directory. */
-  addDirectory(path: string) {
+  addDirectory(path: string): void {
     this.#reaper.stdin.write(`directory ${path}\n`);
   }
 
-  /** @returns once everything is gone */
+  /** Resolves when all processes and directories are gone. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#reaper.exitCode !== null) return resolve();

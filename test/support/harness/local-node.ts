@@ -1,41 +1,33 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import type { Machine } from './backend.ts';
 import type { ProcessGroup } from './process-group.ts';
 import { initWhile, readStatus } from './status.ts';
 import { SupervisedProcess } from './supervised-process.ts';
 
 export interface NodePlan {
-  id: string;
-  /** HOST:PORT on which the process listens for clients */
-  client: string;
-  peer: string;
-  dataDir: string;
-  args: readonly string[];
-  /**
-   * Shared by the nodes of a cluster; `isNew` until one of them
-   * has been ready
-   */
-  bootstrapping?: { isNew: boolean };
-  /** HOST:PORT at which clients reach the node, if that is not `client` */
-  proxy?: string | undefined;
-  /** Another program than the `quorate` of this tree */
-  main?: string | undefined;
-  /** More variables */
-  env?: Readonly<Record<string, string>>;
-  /**
-   * The directory of the control group that it runs in; that of this
-   * process unless given
-   */
-  cgroup?: string | undefined;
-  /** It speaks TLS, and this directory has a client's certificates */
-  tls?: string | undefined;
-  /**
-   * Simulates faults of its clock and
-   * disk
-   */
-  machine?: Machine | null | undefined;
+  readonly id: string;
+  /** HOST:PORT on which the process listens for clients. */
+  readonly client: string;
+  readonly peer: string;
+  readonly dataDir: string;
+  readonly args: readonly string[];
+  /** Shared by the nodes of a cluster. `isNew` is true until one of them has been ready. */
+  readonly bootstrapping?: { isNew: boolean };
+  /** HOST:PORT at which clients reach the node, if that is not `client`. */
+  readonly proxy?: string | undefined;
+  /** The program to run instead of the `quorate` of this tree. */
+  readonly main?: string | undefined;
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** The directory of the control group that the node runs in. @default that of this process */
+  readonly cgroup?: string | undefined;
+  /** The directory with a client's certificates, if the node uses TLS. */
+  readonly tls?: string | undefined;
+  /** Simulates faults of the node's clock and disk. */
+  readonly machine?: Machine | null | undefined;
 }
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
@@ -50,14 +42,18 @@ const STATUS_TIMEOUT_MS = 10_000;
 
 /** One real `quorate start` process with its arguments, so that it can be restarted. */
 export class LocalNode extends SupervisedProcess {
-  /** HOST:PORT at which clients reach the node. */ readonly client;
-  readonly peer;
-  /** The addresses on which the process itself listens, without any proxy. */ readonly addresses;
-  readonly dataDir;
-  /** The directory with a client's certificates, if the node uses TLS. */ readonly tls;
-  /** The default arguments. */ readonly args;
-  #plan;
-  #main;
+  /** HOST:PORT at which clients reach the node. */
+  readonly client: string;
+  readonly peer: string;
+  /** The addresses on which the process itself listens, without any proxy. */
+  readonly addresses: { readonly client: string; readonly peer: string };
+  readonly dataDir: string;
+  /** The directory with a client's certificates, if the node uses TLS. */
+  readonly tls: string | undefined;
+  /** The default arguments. */
+  readonly args: readonly string[];
+  readonly #plan: NodePlan;
+  #main: string;
   #nodejs = process.execPath;
   #isReady = false;
   /** With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it. */
@@ -76,20 +72,15 @@ export class LocalNode extends SupervisedProcess {
   }
 
   /**
-   * Runs another program from the next start on, such as another version.
-   * @param main that of this tree by default
-   * @param nodejs the Node.js executable; that of this process by default
+   * Runs another program from the next start on, such as another version. `nodejs` is the Node.js executable.
    */
-  use(main: string = MAIN, nodejs: string = process.execPath) {
+  use(main = MAIN, nodejs = process.execPath): void {
     this.#nodejs = nodejs;
     this.#main = main;
   }
 
-  /**
-   * Starts the process without waiting for it.
-   * @param args instead of those it was made with
-   */
-  launch(args: readonly string[] = this.args) {
+  /** Starts the process without waiting for it. `args` replaces the default arguments. */
+  launch(args = this.args): void {
     const { cgroup, env, machine, bootstrapping } = this.#plan;
     const command = [this.#nodejs, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
@@ -108,7 +99,7 @@ export class LocalNode extends SupervisedProcess {
    * Resolves when the node is ready, and rejects at once if the process exits. Also bootstraps the cluster
    * with `init` if none of its nodes has ever been ready.
    */
-  async ready() {
+  async ready(): Promise<void> {
     const ready = this.untilReady(() => this.#isReady);
     const tls = this.#clientKeys === undefined ? undefined : path.join(this.#clientKeys, '..', 'root');
     await (this.#plan.bootstrapping?.isNew === true
@@ -116,27 +107,27 @@ export class LocalNode extends SupervisedProcess {
       : ready);
   }
 
-  async start(args?: readonly string[]) {
+  async start(args?: readonly string[]): Promise<void> {
     this.launch(args);
     await this.ready();
   }
 
   /** Starts the process with additional arguments, only this time. */
-  async startWith(args: readonly string[]) {
+  async startWith(args: readonly string[]): Promise<void> {
     await this.start([...this.args, ...args]);
   }
 
-  /** @param timeoutMs less where others wait for the response of a node that may hang */
-  async status(timeoutMs: number = STATUS_TIMEOUT_MS) {
+  /** Pass a shorter timeout where others wait for the response of a node that may hang. */
+  async status(timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {
     return await readStatus({ client: this.addresses.client, tls: this.tls }, timeoutMs);
   }
 }
 
 export function startArgs(
-  plan: { id: string; client: string; peer: string; dataDir: string },
+  plan: Pick<NodePlan, 'id' | 'client' | 'peer' | 'dataDir'>,
   name: string,
   peers: string,
-) {
+): string[] {
   const { id, dataDir, client, peer } = plan;
   const flags = { id, data: dataDir, cluster: name, peers, client, peer };
   return Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);

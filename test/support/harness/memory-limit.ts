@@ -11,13 +11,13 @@ const PLACES = [
 ];
 
 export class MemoryLimit {
-  #dir;
+  readonly #dir: string;
 
   constructor(dir: string) {
     this.#dir = dir;
   }
 
-  static async of(mib: number) {
+  static async of(mib: number): Promise<MemoryLimit> {
     const place = PLACES.find(({ root }) => existsSync(path.join(root, 'cgroup.procs')));
     if (place === undefined) throw new Error('there are no cgroups here');
     const dir = path.join(place.root, `quorate-bench-${process.pid}`);
@@ -33,17 +33,17 @@ export class MemoryLimit {
   }
 
   /** The control group's directory. */
-  get dir() {
+  get dir(): string {
     return this.#dir;
   }
 
   /** Moves the process into the group. Memory that it already has does not count. */
-  async addProcess(pid: number) {
+  async addProcess(pid: number): Promise<void> {
     await writeFile(path.join(this.#dir, 'cgroup.procs'), String(pid));
   }
 
   /** Removes the group. No process may be in it any more. */
-  async remove() {
+  async remove(): Promise<void> {
     await rmdir(this.#dir);
   }
 }

@@ -10,24 +10,24 @@ import { Leftovers } from './leftovers.ts';
  * crashes.
  */
 export class ProcessGroup {
-  readonly dir;
-  #leftovers = new Leftovers();
+  readonly dir: string;
+  readonly #leftovers = new Leftovers();
   /** The promise of each running process's end. */
-  #running: Map<ChildProcess, Promise<void>> = new Map();
+  readonly #running = new Map<ChildProcess, Promise<void>>();
 
   constructor(dir: string) {
     this.dir = dir;
     this.#leftovers.addDirectory(dir);
   }
 
-  static async create() {
+  static async create(): Promise<ProcessGroup> {
     return new ProcessGroup(await mkdtemp(path.join(tmpdir(), 'quorate-')));
   }
 
-  /** @param child a process that was just spawned */
-  add(child: ChildProcess) {
+  /** Registers a process that was just spawned. */
+  add(child: ChildProcess): void {
     this.#leftovers.addProcess(child.pid);
-    const ended: Promise<void> = new Promise((resolve) => {
+    const ended = new Promise<void>((resolve) => {
       child.once('close', () => {
         this.#leftovers.removeProcess(child.pid);
         this.#running.delete(child);
@@ -41,7 +41,7 @@ export class ProcessGroup {
    * Kills all processes that still run, including paused ones, and removes the directory. Can be called
    * twice.
    */
-  async close() {
+  async close(): Promise<void> {
     for (const child of this.#running.keys()) child.kill('SIGKILL');
     await Promise.all(this.#running.values());
     await this.#leftovers.close();

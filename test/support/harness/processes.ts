@@ -2,78 +2,81 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import type { Faults } from './backend.ts';
 import { freeAddresses } from './free-ports.ts';
 import { LocalNode, MAIN, startArgs } from './local-node.ts';
 import { ProcessGroup } from './process-group.ts';
-import type { HostParts } from './process-host.ts';
-import { ProcessHost } from './process-host.ts';
+import { type HostParts, ProcessHost } from './process-host.ts';
 import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.ts';
 
 export interface ProcessOptions {
-  /** Three unless said otherwise */
-  nodes?: number;
-  /** The cluster's name */
-  name?: string;
-  /** More arguments for every `quorate start` */
-  args?: readonly string[];
-  /** One for each node, from n1 on */
-  zones?: readonly string[];
-  /** One for each node; in the cluster's directory unless given */
-  dataDirs?: readonly string[];
-  /** More variables for every node */
-  env?: Readonly<Record<string, string>>;
-  /** Another program than the `quorate` of this tree */
-  main?: string | undefined;
-  /** The directory of the control group that all nodes run in */
-  cgroup?: string | undefined;
-  /** With certificates for every node, and for a client in `clientKeys` */
-  tls?: boolean;
-  /**
-   * See `withFaults` in
-   * test/support/faults
-   */
-  faults?: (dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>;
+  /** The number of nodes. @default 3 */
+  readonly nodes?: number;
+  /** The cluster's name. */
+  readonly name?: string;
+  /** Additional arguments for every `quorate start`. */
+  readonly args?: readonly string[];
+  /** The zone of each node, from n1 on. */
+  readonly zones?: readonly string[];
+  /** The data directory of each node. By default they are in the cluster's directory. */
+  readonly dataDirs?: readonly string[];
+  /** Additional environment variables for every node. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** The program to run instead of the `quorate` of this tree. */
+  readonly main?: string | undefined;
+  /** The directory of the control group that all nodes run in. */
+  readonly cgroup?: string | undefined;
+  /** Creates certificates for every node, and for a client in `clientKeys`. */
+  readonly tls?: boolean;
+  /** Set by `withFaults` in test/support/faults. */
+  readonly faults?: (dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>;
 }
 
-/** HOST:PORT on which a process listens */
-export type Address = { id: string; client: string; peer: string };
+/** The addresses (HOST:PORT) on which a process listens. */
+export interface Address {
+  readonly id: string;
+  readonly client: string;
+  readonly peer: string;
+}
 
-export type Named = { id: string };
+export interface Named {
+  readonly id: string;
+}
 
-export type ProcessFaults = Faults & {
-  certify: (dir: string) => Promise<void>;
-  wiringOf: (id: string) => Wiring;
-};
+export interface ProcessFaults extends Faults {
+  readonly certify: (dir: string) => Promise<void>;
+  readonly wiringOf: (id: string) => Wiring;
+}
 
-/** How one node is connected to its proxies and to its simulated machine */
-export type Wiring = HostParts & {
-  proxy: string;
-  peers: string;
-  env: Readonly<Record<string, string>>;
-};
+/** How one node is connected to its proxies and to its simulated machine. */
+export interface Wiring extends HostParts {
+  readonly proxy: string;
+  readonly peers: string;
+  readonly env: Readonly<Record<string, string>>;
+}
 
 export interface BesideOptions {
-  /** A fresh directory by default */
-  data?: string;
-  /** This cluster's name by default */
-  cluster?: string;
-  /** Uses the ports of the node itself, which must be down */
-  inPlace?: boolean;
+  /** The data directory. @default a fresh directory */
+  readonly data?: string;
+  /** The cluster name. @default that of this cluster */
+  readonly cluster?: string;
+  /** Uses the ports of the node itself, which must be down. */
+  readonly inPlace?: boolean;
 }
 
 /** The back end of a `Cluster` whose nodes are processes on this machine, in a directory of their own. */
 export class Processes {
-  readonly name;
-  readonly dir;
+  readonly name: string;
+  readonly dir: string;
   /** The directory with a client's certificates, or null without TLS. */
   readonly clientKeys: string | null;
-  readonly faults;
-  #group;
-  #options;
-  #hosts: Map<string, ProcessHost> = new Map();
+  readonly faults: ProcessFaults | null;
+  readonly #group: ProcessGroup;
+  readonly #options: ProcessOptions;
+  readonly #hosts = new Map<string, ProcessHost>();
   #extraNodes = 0;
-  #bootstrapping = { isNew: true };
+  readonly #bootstrapping = { isNew: true };
 
   constructor(group: ProcessGroup, faults: ProcessFaults | null, options: ProcessOptions) {
     this.name = options.name ?? 'test';
@@ -85,7 +88,7 @@ export class Processes {
   }
 
   /** Chooses ports and directories and creates the nodes, without starting them. */
-  static async plan(options: ProcessOptions = {}) {
+  static async plan(options: ProcessOptions = {}): Promise<Processes> {
     const { nodes = 3, dataDirs = [], tls = false } = options;
     const group = await ProcessGroup.create();
     const free = await freeAddresses(nodes * 2);
@@ -108,24 +111,24 @@ export class Processes {
   }
 
   /** `--peers` with all nodes. */
-  get peers() {
+  get peers(): string {
     return peersOf(this.nodes);
   }
 
-  host({ id }: Named) {
+  host({ id }: Named): ProcessHost {
     const found = this.#hosts.get(id);
     if (found === undefined) throw new Error(`no node ${id}`);
     return found;
   }
 
-  async status(node: Named) {
+  async status(node: Named): Promise<NodeStatus> {
     return await this.host(node).node.status(
       this.faults === null ? undefined : STATUS_UNDER_FAULTS_TIMEOUT_MS,
     );
   }
 
   /** Creates one more node that will request to join. It is not started yet. */
-  async addNode(id: string) {
+  async addNode(id: string): Promise<LocalNode> {
     const address = await freshAddress(id);
     if (this.clientKeys !== null) await makeKeys(this.#certs, [address]);
     return this.#add(address, peersOf([...this.nodes, address]));
@@ -135,13 +138,16 @@ export class Processes {
    * Gives a stopped node other addresses. It keeps its data, and only its own `--peers` contains the new
    * addresses.
    */
-  async move(id: string) {
+  async move(id: string): Promise<LocalNode> {
     const address = await freshAddress(id);
     return this.#add(address, this.#peersWith(address), this.host(address).node.dataDir);
   }
 
   /** Starts an unwanted second process of a node, which is not one of `nodes`. */
-  async launchBeside({ id }: Named, { data, cluster = this.name, inPlace = false }: BesideOptions = {}) {
+  async launchBeside(
+    { id }: Named,
+    { data, cluster = this.name, inPlace = false }: BesideOptions = {},
+  ): Promise<LocalNode> {
     const address = inPlace ? { id, ...this.host({ id }).node.addresses } : await freshAddress(id);
     this.#extraNodes += 1;
     const plan = { ...address, dataDir: data ?? path.join(this.dir, `extra-${this.#extraNodes}`) };
@@ -153,13 +159,13 @@ export class Processes {
     return extra;
   }
 
-  async close() {
+  async close(): Promise<void> {
     await this.#group.close();
     await this.faults?.network.close();
   }
 
   /** Creates a node, in place of the one with the same id. */
-  #add(address: Address, peers: string, dataDir?: string) {
+  #add(address: Address, peers: string, dataDir?: string): LocalNode {
     const { id } = address;
     const { env, main, cgroup } = this.#options;
     const wiring = this.faults?.wiringOf(id);
@@ -185,18 +191,18 @@ export class Processes {
     return node;
   }
 
-  #moreArgs(id: string) {
+  #moreArgs(id: string): string[] {
     const tls = this.clientKeys === null ? [] : ['--tls', path.join(this.#certs, id)];
     const zone = this.#options.zones?.find((_, index) => id === `n${index + 1}`);
     return [...(this.#options.args ?? []), ...tls, ...(zone === undefined ? [] : ['--zone', zone])];
   }
 
-  #peersWith(changed: Address) {
+  #peersWith(changed: Address): string {
     return peersOf(this.nodes.map((node) => (node.id === changed.id ? changed : node)));
   }
 
   /** The directory with a directory of certificates for each node and one for clients. */
-  get #certs() {
+  get #certs(): string {
     return path.join(this.dir, 'certs');
   }
 }
@@ -206,11 +212,11 @@ async function freshAddress(id: string): Promise<Address> {
   return { id, client, peer };
 }
 
-function peersOf(nodes: readonly Address[]) {
+function peersOf(nodes: readonly Address[]): string {
   return nodes.map(({ id, peer }) => `${id}=${peer}`).join(',');
 }
 
 /** Creates the certificates of these nodes and of a client. */
-async function makeKeys(dir: string, nodes: readonly Address[]) {
+async function makeKeys(dir: string, nodes: readonly Address[]): Promise<void> {
   await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', dir, '--peers', peersOf(nodes)]);
 }

@@ -12,8 +12,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const LAST_WORK_MS = 10_000;
 
-const alive: Set<number> = new Set();
-const dirs: Set<string> = new Set();
+const alive = new Set<number>();
+const dirs = new Set<string>();
 
 // Ctrl-C reaches the whole process group, but this process must first wait for the end of its input.
 process.on('SIGINT', () => {});
@@ -44,7 +44,7 @@ for (const dir of dirs) {
   rmSync(dir, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
 }
 
-function kill(pid: number) {
+function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
@@ -53,14 +53,14 @@ function kill(pid: number) {
 }
 
 /** Processes whose command line contains the directory. */
-function atWorkIn(dir: string) {
+function atWorkIn(dir: string): number[] {
   if (!existsSync('/proc/mounts')) return [];
   return readdirSync('/proc')
     .map(Number)
     .filter((pid) => pid > 0 && commandOf(pid).includes(dir));
 }
 
-/** @returns empty when it has ended */
+/** Returns the command line of a process, or an empty string if it has exited. */
 function commandOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
@@ -70,7 +70,7 @@ function commandOf(pid: number): string {
 }
 
 /** The newest mount is first, because mounts can be nested. */
-function mountedIn(dir: string) {
+function mountedIn(dir: string): string[] {
   if (!existsSync('/proc/mounts')) return [];
   const places = readFileSync('/proc/mounts', 'utf8')
     .split('\n')

@@ -13,7 +13,7 @@ export function partitioned(groups: readonly Ids[]): Reachability {
 }
 
 /** Two halves of the other nodes, and one node that is connected with all of them. */
-export function bridged(ids: Ids, bridge: string) {
+export function bridged(ids: Ids, bridge: string): Reachability {
   const others = ids.filter((id) => id !== bridge);
   const half = Math.floor(others.length / 2);
   return partitioned([
@@ -30,6 +30,6 @@ export function inRing(ids: Ids): Reachability {
   };
 }
 
-export function inChain(order: Ids) {
+export function inChain(order: Ids): Reachability {
   return partitioned(order.slice(1).map((id, place) => [order[place] ?? id, id]));
 }

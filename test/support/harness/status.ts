@@ -1,14 +1,16 @@
 import { Agent } from 'node:http';
-import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { NodeStatus as Status } from '../../../src/admin/status.ts';
+import type { AdminClient } from '../../../src/admin/client.ts';
+import type { NodeStatus } from '../../../src/admin/status.ts';
+import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
 
-/**
- * HOST:PORT, and the directory with a client's
- *  certificates
- */
-export type Target = { client: string; tls?: string | undefined };
+export interface Target {
+  /** The node's client address, as HOST:PORT. */
+  readonly client: string;
+  /** The directory with a client's certificates, if the node uses TLS. */
+  readonly tls?: string | undefined;
+}
 
 /** Short, so that a node that a fault has blocked does not hold up a poll of all nodes. */
 export const STATUS_UNDER_FAULTS_TIMEOUT_MS = 1_000;
@@ -17,7 +19,7 @@ const INIT_AGAIN_MS = 25;
 /** Has the settings of the global agent, but never uses a proxy. */
 const DIRECT_AGENT = new Agent({ keepAlive: true, timeout: 5_000 });
 
-export async function readStatus(node: Target, timeoutMs: number): Promise<Status> {
+export async function readStatus(node: Target, timeoutMs: number): Promise<NodeStatus> {
   return await clientOf(node).call('status', {}, { node: node.client, timeoutMs });
 }
 
@@ -25,7 +27,7 @@ export async function readStatus(node: Target, timeoutMs: number): Promise<Statu
  * Sends `init` to a node that is starting, and repeats it until it succeeds or `started` settles. Returns
  * `started`. The nodes are known to be new, so they need not wait for the greeting of an older cluster.
  */
-export async function initWhile<T>(node: Target, started: Promise<T>) {
+export async function initWhile<T>(node: Target, started: Promise<T>): Promise<T> {
   const failed = new AbortController();
   const options = { node: node.client, signal: failed.signal, timeoutMs: INIT_TIMEOUT_MS };
   const state = { isSettled: false };
@@ -51,10 +53,6 @@ export async function initWhile<T>(node: Target, started: Promise<T>) {
   }
 }
 
-/** Uses the built client, because scripts run this file without a compiler. */
-function clientOf({ client: endpoints, tls }: Target) {
-  const { nodeClient }: typeof import('../../../src/cli/cluster/node-client.ts') = createRequire(
-    import.meta.url,
-  )('../../../dist/cli/cluster/node-client.js');
+function clientOf({ client: endpoints, tls }: Target): AdminClient {
   return nodeClient(tls === undefined ? { endpoints, agent: DIRECT_AGENT } : { endpoints, tls });
 }

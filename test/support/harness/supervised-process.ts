@@ -1,19 +1,21 @@
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
 import type { NodeProof } from '../faults/faultable-cluster.ts';
 import type { ProcessGroup } from './process-group.ts';
 import { waitFor } from './wait-for.ts';
 
-export type Exit = { code: number | null; signal: NodeJS.Signals | null };
+export interface Exit {
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+}
 
 export interface Command {
-  program: string;
-  args: readonly string[];
-  /** More variables */
-  env?: Readonly<Record<string, string>> | undefined;
-  cwd?: string;
+  readonly program: string;
+  readonly args: readonly string[];
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  readonly cwd?: string;
 }
 
 const MAX_LOG_LINES = 4_000;
@@ -23,36 +25,36 @@ const STOP_TIMEOUT_MS = 15_000;
 
 /** One server process of any program, with its output. It can be started again after it has ended. */
 export class SupervisedProcess {
-  readonly id;
+  readonly id: string;
   /** Standard output and standard error of all starts. The newest line is last. */
-  log: string[] = [];
-  #group;
+  readonly log: string[] = [];
+  readonly #group: ProcessGroup;
   #child: ChildProcess | null = null;
   #exit: Promise<Exit> = Promise.resolve({ code: null, signal: null });
   #exitCode: number | null = null;
   #paused = false;
-  #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
+  readonly #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
 
   constructor(id: string, group: ProcessGroup) {
     this.id = id;
     this.#group = group;
   }
 
-  get alive() {
+  get alive(): boolean {
     return this.#child !== null;
   }
 
-  get paused() {
+  get paused(): boolean {
     return this.#paused;
   }
 
-  get pid() {
+  get pid(): number {
     if (this.#child?.pid === undefined) throw new Error(`${this.id} is not running`);
     return this.#child.pid;
   }
 
   /** How the process ended. Waits while it is running. */
-  get exit() {
+  get exit(): Promise<Exit> {
     return this.#exit;
   }
 
@@ -61,11 +63,8 @@ export class SupervisedProcess {
     return { id: this.id, state: this.alive ? running : 'down', ...this.#count, exitCode: this.#exitCode };
   }
 
-  /**
-   * Starts the process without waiting for it.
-   * @param printed is called with each line of standard output
-   */
-  spawn({ program, args, env, cwd }: Command, printed?: (line: string) => void) {
+  /** Starts the process without waiting for it. Calls `printed` with each line of standard output. */
+  spawn({ program, args, env, cwd }: Command, printed?: (line: string) => void): void {
     if (this.#child !== null) throw new Error(`${this.id} is already running`);
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -98,7 +97,7 @@ export class SupervisedProcess {
    * Resolves when `isReady` returns true. Rejects with the log after a timeout, and at once if the process
    * ends.
    */
-  async untilReady(isReady: () => boolean | Promise<boolean>) {
+  async untilReady(isReady: () => boolean | Promise<boolean>): Promise<void> {
     await waitFor(
       `${this.id} ready`,
       async () => (this.#child === null || (await isReady()) ? true : undefined),
@@ -110,7 +109,7 @@ export class SupervisedProcess {
   }
 
   /** Kills the process without a graceful stop, so unsynced data is lost. */
-  async kill9() {
+  async kill9(): Promise<Exit> {
     this.signal('SIGKILL');
     this.#count.kills += 1;
     return await this.#exit;
@@ -120,13 +119,13 @@ export class SupervisedProcess {
    * Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not
    * respond.
    */
-  pause() {
+  pause(): void {
     this.signal('SIGSTOP');
     this.#count.pauses += 1;
     this.#paused = true;
   }
 
-  resume() {
+  resume(): void {
     this.signal('SIGCONT');
     this.#paused = false;
   }
@@ -135,7 +134,7 @@ export class SupervisedProcess {
    * Stops the process gracefully with SIGTERM, and returns how it ended. After a timeout, kills it and
    * rejects.
    */
-  async stop() {
+  async stop(): Promise<Exit> {
     if (this.#paused) this.resume();
     this.signal('SIGTERM');
     try {
@@ -147,30 +146,33 @@ export class SupervisedProcess {
     return await this.#exit;
   }
 
-  signal(signal: NodeJS.Signals) {
+  signal(signal: NodeJS.Signals): void {
     if (this.#child === null) throw new Error(`${this.id} is not running`);
     this.#note(`-- ${signal}`);
     this.#child.kill(signal);
   }
 
   /** Counts a fault of the process's clock, disk or data for `proof`. */
-  wasFaulted() {
+  wasFaulted(): void {
     this.#count.faulted += 1;
   }
 
   /** The newest lines of the log. */
-  tail(lines?: number) {
+  tail(lines?: number): string {
     return tailOf(this, lines);
   }
 
-  #note(line: string) {
+  #note(line: string): void {
     this.log.push(line);
     if (this.log.length > MAX_LOG_LINES) this.log.splice(0, MAX_LOG_LINES / 2);
   }
 }
 
 /** The newest lines of a log, each with the id. */
-export function tailOf({ id, log }: { id: string; log: readonly string[] }, lines = 60) {
+export function tailOf(
+  { id, log }: { readonly id: string; readonly log: readonly string[] },
+  lines = 60,
+): string {
   return log
     .slice(-lines)
     .map((line) => `  ${id} │ ${line}`)

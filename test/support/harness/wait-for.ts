@@ -18,7 +18,7 @@ const WAIT_TIMEOUT_MS = 30_000;
 export async function waitFor<T>(
   what: string,
   probe: () => T | undefined | Promise<T | undefined>,
-  timeoutMs: number = WAIT_TIMEOUT_MS,
+  timeoutMs = WAIT_TIMEOUT_MS,
 ): Promise<T> {
   const startedAt = performance.now();
   const deadline = startedAt + timeoutMs;

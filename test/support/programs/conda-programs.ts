@@ -11,12 +11,12 @@ import { findProgram } from '../engine/system-packages.ts';
 import { CACHE } from './cache-directory.ts';
 
 export interface CondaPrograms {
-  /** Of the cache directory */
-  name: string;
-  /** As conda names them, such as `vault` or `kubernetes-server>=1.34` */
-  packages: readonly string[];
-  /** The files that the packages put into `bin` */
-  programs: readonly string[];
+  /** The name of the cache directory. */
+  readonly name: string;
+  /** The packages as conda names them, such as `vault` or `kubernetes-server>=1.34`. */
+  readonly packages: readonly string[];
+  /** The files that the packages put into `bin`. */
+  readonly programs: readonly string[];
 }
 
 const INSTALLERS = ['micromamba', 'mamba', 'conda'];
@@ -27,7 +27,7 @@ const INSTALL_TIMEOUT_MS = 600_000;
  * the reason if that is impossible. Two processes must not download the same set at once, so the test command
  * does it before the tests.
  */
-export async function provideFromConda({ name, packages, programs }: CondaPrograms) {
+export async function provideFromConda({ name, packages, programs }: CondaPrograms): Promise<string> {
   const dir = path.join(CACHE, name);
   const bin = path.join(dir, 'bin');
   const missing = () => programs.filter((program) => !existsSync(path.join(bin, program))).join(', ');
@@ -85,7 +85,7 @@ export const KUBERNETES: CondaPrograms = {
 };
 
 /** Returns the directory with `node` and `npm` of a major version. */
-export async function provideNode(version: string) {
+export async function provideNode(version: string): Promise<string> {
   return await provideFromConda({
     name: `nodejs-${version}`,
     packages: [`nodejs=${version}`],

@@ -11,10 +11,13 @@ const APT_TIMEOUT_MS = 120_000;
 
 /**
  * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so the machine
- * never learns of the unstable release.
- * @param architecture a foreign architecture, for which the dependencies are unpacked too
+ * never learns of the unstable release. For a foreign `architecture`, the dependencies are unpacked too.
  */
-export async function unpackFromSid(debianPackage: string, target: string, architecture?: string) {
+export async function unpackFromSid(
+  debianPackage: string,
+  target: string,
+  architecture?: string,
+): Promise<void> {
   await mkdir(CACHE, { recursive: true });
   const dir = await mkdtemp(path.join(CACHE, 'download-'));
   try {
@@ -48,7 +51,7 @@ export async function unpackFromSid(debianPackage: string, target: string, archi
 }
 
 /** Describes an empty system of that architecture to apt. */
-function foreignSettings(architecture: string, dir: string) {
+function foreignSettings(architecture: string, dir: string): string[] {
   return [
     `APT::Architecture=${architecture}`,
     `APT::Architectures=${architecture}`,
@@ -60,7 +63,7 @@ function foreignSettings(architecture: string, dir: string) {
 }
 
 /** A fresh container has no package lists, and apt names a mirror only after it has fetched them. */
-async function debianMirror() {
+async function debianMirror(): Promise<string> {
   if ((await knownMirror()) === undefined) {
     await attempt('apt-get', ['update', '-qq'], { timeoutMs: APT_TIMEOUT_MS });
   }
@@ -69,6 +72,6 @@ async function debianMirror() {
   return mirror;
 }
 
-async function knownMirror() {
+async function knownMirror(): Promise<string | undefined> {
   return linesOf(await run('apt-get', ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']))[0];
 }

@@ -18,7 +18,7 @@ export const GO = [
  * Returns the path of the compiled program, which is deleted when this process ends. The first build on a
  * machine takes minutes; Go caches the result.
  */
-export async function buildGoProgram(source: string) {
+export async function buildGoProgram(source: string): Promise<string> {
   const dir = mkdtempSync(path.join(tmpdir(), 'quorate-go-'));
   process.once('exit', () => rmSync(dir, { recursive: true, force: true }));
   const binary = path.join(dir, path.basename(source, '.go'));

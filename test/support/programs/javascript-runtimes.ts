@@ -33,7 +33,7 @@ const INSTALL_TIMEOUT_MS = 600_000;
  * Installs them unless they are there. Two processes must not do so at once, so the test command does it
  * before the tests.
  */
-export async function provideRuntimes() {
+export async function provideRuntimes(): Promise<void> {
   const wanted = JSON.stringify({ private: true, dependencies: VERSIONS });
   const installed = path.join(RUNTIMES, 'installed.json');
   if ((await readFile(installed, 'utf8').catch(() => '')) === wanted) return;

@@ -11,12 +11,12 @@ import { CACHE } from './cache-directory.ts';
 import { unpackFromSid } from './debian-sid.ts';
 
 export interface Etcd {
-  /** Its path */
-  program: string;
-  /** Such as `3.5.30` */
-  version: string;
-  /** Set if only the installed etcd could be had */
-  whyNotNewest?: string;
+  /** The path of the executable. */
+  readonly program: string;
+  /** The version, such as `3.5.30`. */
+  readonly version: string;
+  /** Why the download failed. Set only if `program` is the installed etcd. */
+  readonly whyNotNewest?: string;
 }
 
 const UNPACKED = path.join(CACHE, 'etcd');
@@ -38,7 +38,7 @@ export async function newestEtcd(): Promise<Etcd> {
 }
 
 /** Returns the path of the newest `etcdctl`. Rejects if it cannot be downloaded. */
-export async function newestEtcdctl() {
+export async function newestEtcdctl(): Promise<string> {
   if (!existsSync(UNPACKED_CLIENT)) await unpackFromSid('etcd-client', UNPACKED_CLIENT);
   return path.join(UNPACKED_CLIENT, 'usr/bin/etcdctl');
 }
@@ -46,7 +46,7 @@ export async function newestEtcdctl() {
 /**
  * Returns the path of etcd 3.5 or later. etcd 3.4 checks too few permissions to compare access control with.
  */
-export async function etcdToCompareAccess() {
+export async function etcdToCompareAccess(): Promise<string> {
   const { program, version, whyNotNewest } = await newestEtcd();
   if (/^3\.[0-4]\./u.test(version)) {
     throw new Error(`only etcd ${version} is there: ${whyNotNewest ?? `delete ${UNPACKED}`}`);

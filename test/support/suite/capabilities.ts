@@ -8,7 +8,6 @@ import path from 'node:path';
 
 import { MachineRoom } from '../../faults/powercuts/disks.ts';
 import { run } from '../engine/command.ts';
-import type { Requirement } from '../engine/system-packages.ts';
 import {
   COMPILER,
   CONTAINER_RUNTIME,
@@ -19,6 +18,7 @@ import {
   NAMESPACE_TOOLS,
   NETWORK_TOOLS,
   POSTGRES_TOOLS,
+  type Requirement,
 } from '../engine/system-packages.ts';
 import { MemoryLimit } from '../harness/memory-limit.ts';
 import {
@@ -35,31 +35,22 @@ import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.ts';
 import { earlierVersions, provideEarlierBuild } from '../versions/earlier-builds.ts';
 
 export interface Capability {
-  offers: string;
-  /** `root` means root on Linux */
-  requires?: 'linux' | 'root';
-  /** They must be present, and root on Debian installs them */
-  programs?: readonly Requirement[];
-  /**
-   * Fills a cache directory, and rejects with the reason if that
-   * fails
-   */
-  download?: () => Promise<unknown>;
-  /**
-   * Uses the capability once, and rejects with the reason if that
-   * fails
-   */
-  probe?: () => Promise<unknown>;
-  /** Only long tests need it, so `npm test` neither installs nor checks it */
-  onlyFull?: true;
+  readonly offers: string;
+  /** `root` means root on Linux. */
+  readonly requires?: 'linux' | 'root';
+  /** The programs that must be present. A run as root on Debian installs them. */
+  readonly programs?: readonly Requirement[];
+  /** Fills a cache directory, and rejects with the reason if that fails. */
+  readonly download?: () => Promise<unknown>;
+  /** Uses the capability once, and rejects with the reason if that fails. */
+  readonly probe?: () => Promise<unknown>;
+  /** Only long tests need the capability, so `npm test` neither installs nor checks it. */
+  readonly onlyFull?: true;
 }
 
 export type CapabilityName = keyof typeof TABLE;
 
-/**
- * For each missing capability, the reason
- * and how to get it
- */
+/** For each missing capability, the reason and how to get it. */
 export type Lacks = Readonly<Partial<Record<CapabilityName, string>>>;
 
 const TABLE = {
@@ -246,7 +237,7 @@ export async function missingReason({
 }
 
 /** Returns the error of the action on one line, or null. */
-async function failureOf(action: (() => Promise<unknown>) | undefined) {
+async function failureOf(action: (() => Promise<unknown>) | undefined): Promise<string | null> {
   try {
     await action?.();
     return null;
@@ -255,7 +246,7 @@ async function failureOf(action: (() => Promise<unknown>) | undefined) {
   }
 }
 
-async function mountOnce() {
+async function mountOnce(): Promise<void> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-mount-'));
   try {
     await run('mount', ['-t', 'tmpfs', 'tmpfs', dir]);

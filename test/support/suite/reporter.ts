@@ -3,8 +3,7 @@
  * reporter leaves such tests out, and writes the outcomes of the others to a file.
  */
 import { writeFileSync } from 'node:fs';
-import type { TestModule } from 'vitest/node';
-import { DefaultReporter } from 'vitest/node';
+import { DefaultReporter, type TestModule } from 'vitest/node';
 
 import type { Outcome } from './summary.ts';
 
@@ -12,33 +11,38 @@ const SLOW_MS = 2_000;
 const PROGRESS_INTERVAL_MS = 10_000;
 const ERROR_CHARACTERS = 1_000;
 
-export class Reporter extends DefaultReporter {
-  #outcomesFile;
-  #short;
-  /** the start time of each running file */
-  #running: Map<TestModule, number> = new Map();
-  /** Fires only while no file finishes. */
-  #progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
+interface ReporterOptions {
+  readonly outcomesFile: string;
+  /** True if the long tests are not selected. */
+  readonly short: boolean;
+}
 
-  /** @param options `short` if the long tests are not selected */
-  constructor({ outcomesFile, short }: { outcomesFile: string; short: boolean }) {
+export class Reporter extends DefaultReporter {
+  readonly #outcomesFile: string;
+  readonly #short: boolean;
+  /** The start time of each running file. */
+  readonly #running = new Map<TestModule, number>();
+  /** Fires only while no file finishes. */
+  readonly #progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
+
+  constructor({ outcomesFile, short }: ReporterOptions) {
     super({ summary: false });
     this.#outcomesFile = outcomesFile;
     this.#short = short;
   }
 
-  override onTestModuleCollected(file: TestModule) {
+  override onTestModuleCollected(file: TestModule): void {
     super.onTestModuleCollected(file);
     this.#running.set(file, performance.now());
   }
 
-  override onTestModuleEnd(file: TestModule) {
+  override onTestModuleEnd(file: TestModule): void {
     super.onTestModuleEnd(file);
     this.#running.delete(file);
     this.#progressTimer.refresh();
   }
 
-  #printProgress() {
+  #printProgress(): void {
     for (const [file, startMs] of this.#running) {
       const total = outcomesOf(file, this.#short).length;
       const done = total - [...file.children.allTests('pending')].length;
@@ -47,7 +51,7 @@ export class Reporter extends DefaultReporter {
     }
   }
 
-  override printTestModule(file: TestModule) {
+  override printTestModule(file: TestModule): void {
     const outcomes = outcomesOf(file, this.#short);
     if (outcomes.length === 0 && file.state() !== 'failed') return;
     const counts = ['passed', 'failed', 'skipped'].flatMap((state) => {
@@ -70,7 +74,7 @@ export class Reporter extends DefaultReporter {
   }
 
   /** Vitest calls this after it has printed the errors. The test command prints the summary. */
-  override reportTestSummary() {
+  override reportTestSummary(): void {
     const outcomes = this.ctx.state.getTestModules().flatMap((file) => outcomesOf(file, this.#short));
     writeFileSync(this.#outcomesFile, JSON.stringify(outcomes));
   }
@@ -93,6 +97,6 @@ function outcomesOf(file: TestModule, short: boolean): Outcome[] {
     });
 }
 
-function seconds(ms: number) {
+function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`;
 }

@@ -1,36 +1,35 @@
 /** The last lines of a test command, and its verdict. */
 
-/** Of one test, or of one step such as the build */
+/** The outcome of one test, or of one step such as the build. */
 export interface Outcome {
-  file: string;
-  title: string;
-  state: 'passed' | 'failed' | 'skipped';
-  tags: readonly string[];
-  /** The reason that a test gave when it skipped itself */
-  note: string | null;
-  durationMs: number;
+  readonly file: string;
+  readonly title: string;
+  readonly state: 'passed' | 'failed' | 'skipped';
+  readonly tags: readonly string[];
+  /** The reason that a test gave when it skipped itself. */
+  readonly note: string | null;
+  readonly durationMs: number;
 }
 
 export interface Run {
-  outcomes: readonly Outcome[];
-  /**
-   * The reason for each capability that is
-   * missing
-   */
-  lacks: Readonly<Record<string, string | undefined>>;
-  /** A skip counts as a failure */
-  strict: boolean;
+  readonly outcomes: readonly Outcome[];
+  /** The reason for each capability that is missing. */
+  readonly lacks: Readonly<Record<string, string | undefined>>;
+  /** True if a skip counts as a failure. */
+  readonly strict: boolean;
+}
+
+interface Summary {
+  readonly lines: readonly string[];
+  readonly green: boolean;
 }
 
 /**
  * Lists the skipped tests by reason, and the failed ones. The last line is `N passed, N failed`, followed by
  * `, N skipped` if there are any.
  */
-export function summarize({ outcomes, lacks, strict }: Run): {
-  readonly lines: readonly string[];
-  readonly green: boolean;
-} {
-  const skips: Map<string, Outcome[]> = new Map();
+export function summarize({ outcomes, lacks, strict }: Run): Summary {
+  const skips = new Map<string, Outcome[]>();
   const failures: Outcome[] = [];
   for (const outcome of outcomes) {
     if (outcome.state === 'passed') continue;
@@ -53,12 +52,12 @@ export function summarize({ outcomes, lacks, strict }: Run): {
   return { lines, green: failed === 0 };
 }
 
-function reasonOf({ tags, note }: Outcome, lacks: Run['lacks']) {
+function reasonOf({ tags, note }: Outcome, lacks: Run['lacks']): string | null {
   const missing = tags.find((tag) => lacks[tag] !== undefined);
   return missing === undefined ? note : `no ${missing}: ${lacks[missing]}`;
 }
 
-function countsByFile(tests: readonly Outcome[]) {
+function countsByFile(tests: readonly Outcome[]): string[] {
   return [...new Set(tests.map(({ file }) => file))].toSorted().map((file) => {
     const count = tests.filter((each) => each.file === file).length;
     return `    ${file} (${count} ${count === 1 ? 'test' : 'tests'})`;

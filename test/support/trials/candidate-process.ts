@@ -1,15 +1,14 @@
 /**
- * A process with candidates of an election, to be killed or paused (SIGSTOP):
- * `node candidate-process.ts URL ELECTION COUNT TTL_MS`. Each elected candidate writes its token to the key
- * that is named after the election until a write is rejected, and then becomes a candidate again. Prints JSON
- * lines to standard output:
+ * A process with candidates of an election, to be killed or paused (SIGSTOP). Its arguments are
+ * `URL ELECTION COUNT TTL_MS`. Each elected candidate writes its token to the key that is named after the
+ * election until a write is rejected, and then becomes a candidate again. Prints JSON lines to standard
+ * output:
  *
- *   {"led": 42}       the first write was acknowledged
+ *   {"led": 42}        the first write was acknowledged
  *   {"rejected": 42}   a write was too late: FENCED
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { LockHandle } from 'quorate-kv';
-import { connect, QuorateError } from 'quorate-kv';
+import { connect, type LockHandle, QuorateError } from 'quorate-kv';
 
 const WRITE_EVERY_MS = 20;
 
@@ -17,7 +16,7 @@ const [url = '', name = '', count = '', ttlMs = ''] = process.argv.slice(2);
 const db = await connect(url);
 await Promise.all(Array.from({ length: Number(count) }, stand));
 
-async function stand() {
+async function stand(): Promise<void> {
   for (;;) {
     const waits = { ttlMs: Number(ttlMs), timeoutMs: Number.POSITIVE_INFINITY };
     await lead(await db.election(name).campaign(`${process.pid}`, waits));
@@ -25,7 +24,7 @@ async function stand() {
 }
 
 /** Ignores `lost`, so that only the store prevents late writes. */
-async function lead(leadership: LockHandle) {
+async function lead(leadership: LockHandle): Promise<void> {
   const { token } = leadership;
   for (let told = false; ; await pause(WRITE_EVERY_MS)) {
     try {
@@ -39,6 +38,6 @@ async function lead(leadership: LockHandle) {
   }
 }
 
-function say(news: object) {
+function say(news: object): void {
   process.stdout.write(`${JSON.stringify(news)}\n`);
 }

@@ -2,9 +2,7 @@
  * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the
  * next leader, and checks that there are never two.
  */
-
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate-kv';
@@ -14,17 +12,22 @@ import { Leftovers } from '../harness/leftovers.ts';
 import { waitFor } from '../harness/wait-for.ts';
 import { nodeArgs } from '../node-args.ts';
 
-export type Leader = { readonly token: number; readonly program: Program };
+interface Leader {
+  readonly token: number;
+  readonly program: Program;
+}
 
-export type Program = { readonly child: ChildProcess };
+interface Program {
+  readonly child: ChildProcess;
+}
 
 export type Fault = 'killed' | 'paused';
 
 export interface Plan {
-  programs: number;
-  /** In each program */
-  candidates: number;
-  ttlMs: number;
+  readonly programs: number;
+  /** The number of candidates in each program. */
+  readonly candidates: number;
+  readonly ttlMs: number;
 }
 
 const PROGRAM = fileURLToPath(new URL('candidate-process.ts', import.meta.url));
@@ -32,13 +35,13 @@ const ELECTION = 'trial';
 const WAIT_TIMEOUT_MS = 20_000;
 
 export class ElectionTrial {
-  #cluster;
-  #plan;
-  #leftovers = new Leftovers();
+  readonly #cluster: Cluster;
+  readonly #plan: Plan;
+  readonly #leftovers = new Leftovers();
   /** In the order of their messages. */
-  #leaders: Leader[] = [];
+  readonly #leaders: Leader[] = [];
   /** Tokens with which a write was too late. */
-  #rejected: Set<number> = new Set();
+  readonly #rejected = new Set<number>();
 
   constructor(cluster: Cluster, plan: Plan) {
     this.#cluster = cluster;
@@ -46,7 +49,7 @@ export class ElectionTrial {
   }
 
   /** Resolves when all candidates are queued. */
-  async begin() {
+  async begin(): Promise<void> {
     for (let program = 0; program < this.#plan.programs; program += 1) this.#launch();
     await this.#allStand();
   }
@@ -56,7 +59,7 @@ export class ElectionTrial {
    * until another leader has written. When it resolves, all processes run again, and a paused leader's late
    * write was rejected.
    */
-  async round(fault: Fault, withNode: boolean) {
+  async round(fault: Fault, withNode: boolean): Promise<number> {
     const { token, program } = await this.#leaderAfter(0);
     const node = withNode ? await this.#cluster.leader() : null;
     const since = performance.now();
@@ -105,11 +108,11 @@ export class ElectionTrial {
     return violations;
   }
 
-  async end() {
+  async end(): Promise<void> {
     await this.#leftovers.close();
   }
 
-  #launch() {
+  #launch(): void {
     const { candidates, ttlMs } = this.#plan;
     const args = nodeArgs(PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`);
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -122,12 +125,12 @@ export class ElectionTrial {
     });
   }
 
-  async #leaderAfter(token: number) {
+  async #leaderAfter(token: number): Promise<Leader> {
     const newest = () => this.#leaders.findLast((leader) => leader.token > token);
     return await waitFor(`a leader after ${token}`, newest, WAIT_TIMEOUT_MS);
   }
 
-  async #allStand() {
+  async #allStand(): Promise<void> {
     const count = this.#plan.programs * this.#plan.candidates;
     const db = await connect(this.#cluster.endpoints);
     try {

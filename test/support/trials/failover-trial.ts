@@ -6,7 +6,16 @@
 import type { Cluster } from '../harness/cluster.ts';
 import { waitFor } from '../harness/wait-for.ts';
 
-export type Writer = { put(key: string, value: string): Promise<unknown> };
+export interface Writer {
+  put(key: string, value: string): Promise<unknown>;
+}
+
+interface TrafficReport {
+  readonly slowestWriteMs: number;
+  readonly longestGapMs: number;
+  readonly writes: number;
+  readonly errors: readonly string[];
+}
 
 const WRITERS = 8;
 /** The number of writes before and after a graceful stop. */
@@ -29,7 +38,7 @@ export async function killLeaderTrial(cluster: Cluster, db: Writer): Promise<num
   return failoverMs;
 }
 
-async function firstAcknowledged(db: Writer, deadline: number) {
+async function firstAcknowledged(db: Writer, deadline: number): Promise<unknown> {
   for (;;) {
     try {
       return await db.put('failover/kill', 'x');
@@ -43,10 +52,7 @@ async function firstAcknowledged(db: Writer, deadline: number) {
  * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time
  * without any acknowledgement, and every error.
  */
-export async function stopLeaderTrial(
-  cluster: Cluster,
-  db: Writer,
-): Promise<{ slowestWriteMs: number; longestGapMs: number; writes: number; errors: string[] }> {
+export async function stopLeaderTrial(cluster: Cluster, db: Writer): Promise<TrafficReport> {
   const leader = await cluster.leader();
   const traffic = new Traffic(db);
   await traffic.acknowledge(WRITES_AROUND);
@@ -67,13 +73,13 @@ class Traffic {
   #longestGapMs = 0;
   #lastAt = performance.now();
   #errors: string[] = [];
-  #lanes;
+  readonly #lanes: readonly Promise<void>[];
 
   constructor(db: Writer) {
     this.#lanes = Array.from({ length: WRITERS }, (_, lane) => this.#write(db, `failover/stop/${lane}`));
   }
 
-  watch() {
+  watch(): void {
     this.#writes = 0;
     this.#slowestWriteMs = 0;
     this.#longestGapMs = 0;
@@ -81,12 +87,12 @@ class Traffic {
   }
 
   /** Resolves after this number of further acknowledgements. */
-  async acknowledge(count: number) {
+  async acknowledge(count: number): Promise<void> {
     const goal = this.#writes + count;
     await waitFor(`${count} writes`, () => (this.#writes >= goal ? true : undefined), WAIT_TIMEOUT_MS);
   }
 
-  async end() {
+  async end(): Promise<TrafficReport> {
     this.#running = false;
     await Promise.all(this.#lanes);
     return {
@@ -97,7 +103,7 @@ class Traffic {
     };
   }
 
-  async #write(db: Writer, key: string) {
+  async #write(db: Writer, key: string): Promise<void> {
     while (this.#running) {
       const begunAt = performance.now();
       try {
@@ -109,7 +115,7 @@ class Traffic {
     }
   }
 
-  #acknowledged(begunAt: number, now: number) {
+  #acknowledged(begunAt: number, now: number): void {
     this.#writes += 1;
     this.#slowestWriteMs = Math.max(this.#slowestWriteMs, now - begunAt);
     this.#longestGapMs = Math.max(this.#longestGapMs, now - this.#lastAt);

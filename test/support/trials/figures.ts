@@ -1,6 +1,6 @@
 /** Formats numbers for reports: medians with their range, percentiles and tables. */
 
-/** @param fraction 0 to 1 */
+/** Returns the nearest-rank percentile for a `fraction` from 0 to 1, or NaN if there are no values. */
 export function percentile(values: readonly number[], fraction: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   if (sorted.length === 0) return Number.NaN;
@@ -8,7 +8,7 @@ export function percentile(values: readonly number[], fraction: number): number 
 }
 
 /** For an even number of values, the mean of the two in the middle. */
-export function median(values: readonly number[]) {
+export function median(values: readonly number[]): number {
   const upper = -percentile(
     values.map((value) => -value),
     0.5,
@@ -17,23 +17,20 @@ export function median(values: readonly number[]) {
 }
 
 /** Three significant digits, with separators between thousands. */
-export function figure(value: number) {
+export function figure(value: number): string {
   if (!Number.isFinite(value)) return '-';
   if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en-US');
   return value.toPrecision(3);
 }
 
 /** `median [min..max]` */
-export function spread(values: readonly number[]) {
+export function spread(values: readonly number[]): string {
   if (values.length === 0) return '-';
   return `${figure(median(values))} [${figure(Math.min(...values))}..${figure(Math.max(...values))}]`;
 }
 
-/**
- * A Markdown table with aligned columns.
- * @param rows the first one is the head
- */
-export function table(rows: readonly (readonly string[])[]) {
+/** Returns a Markdown table with aligned columns. The first row is the header. */
+export function table(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const line = (row: readonly string[]) =>
     `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(' | ')} |`;

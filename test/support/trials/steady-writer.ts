@@ -1,6 +1,8 @@
 /** Clients that write at a constant rate, far below the cluster's capacity, and record each outcome. */
 
-export type Writer = { put(key: string, value: string): Promise<{ revision: number }> };
+export interface Writer {
+  put(key: string, value: string): Promise<{ readonly revision: number }>;
+}
 
 const LANES = 8;
 const PAUSE_MS = 10;
@@ -8,23 +10,23 @@ const VALUE = 'x'.repeat(256);
 
 export class SteadyWriter {
   /** The revisions of acknowledged writes by key. */
-  acknowledged: Map<string, number> = new Map();
+  readonly acknowledged = new Map<string, number>();
   /** The error codes of the other writes. */
-  failures: string[] = [];
+  readonly failures: string[] = [];
   #count = 0;
   #stopped = false;
-  #lanes;
+  readonly #lanes: readonly Promise<void>[];
 
   constructor(db: Writer) {
     this.#lanes = Array.from({ length: LANES }, () => this.#write(db));
   }
 
-  async stop() {
+  async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#lanes);
   }
 
-  async #write(db: Writer) {
+  async #write(db: Writer): Promise<void> {
     while (!this.#stopped) {
       this.#count += 1;
       const key = `steady/${this.#count}`;

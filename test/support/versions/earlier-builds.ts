@@ -10,16 +10,13 @@ import { CHECKSUMS_FILE, RECORDINGS, recordedVersions, unpack } from './recordin
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
 /** Returns what upgrades are tested from: the recorded versions, or the commit in QUORATE_UPGRADE_FROM. */
-export function earlierVersions() {
+export function earlierVersions(): string[] {
   const chosen = process.env['QUORATE_UPGRADE_FROM'];
   return chosen === undefined ? recordedVersions() : [chosen];
 }
 
-/**
- * Returns the directory of the built checkout.
- * @param version one of `earlierVersions()`
- */
-export async function provideEarlierBuild(version: string) {
+/** Builds one of `earlierVersions()` unless it is cached, and returns the directory of the checkout. */
+export async function provideEarlierBuild(version: string): Promise<string> {
   const commit = recordedVersions().includes(version)
     ? await commitOfRecording(version)
     : await git('rev-parse', '--verify', `${version}^{commit}`);
@@ -44,7 +41,7 @@ export async function provideEarlierBuild(version: string) {
  * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of
  * commits, a copy of the repository may lack the tags, and the directory may move.
  */
-async function commitOfRecording(version: string) {
+async function commitOfRecording(version: string): Promise<string> {
   const blob = await git('hash-object', path.join(RECORDINGS, version, CHECKSUMS_FILE));
   const found = await git('log', '--format=%H %P', `--find-object=${blob}`, '--', `*/${CHECKSUMS_FILE}`);
   const [commit, parent] = linesOf(found).at(-1)?.split(' ') ?? [];
@@ -56,7 +53,7 @@ async function commitOfRecording(version: string) {
   return commit;
 }
 
-async function git(...args: string[]) {
+async function git(...args: readonly string[]): Promise<string> {
   // The full tests run as root, often in the clone of another user.
   return (await run('git', ['-c', `safe.directory=${ROOT}`, ...args], { cwd: ROOT })).trim();
 }

@@ -2,14 +2,24 @@
  * The tables that define the formats of the built package. Samples of data would not show that one has a new
  * row.
  */
+import type { SPECS } from '../../../src/ops/index.ts';
 
-export type Schema = {
-  type: string;
-  entries?: Record<string, Schema>;
-  wrapped?: Schema;
-  item?: Schema;
-  options?: Schema[];
-};
+/** The parts of a valibot schema that describe its fields. */
+interface Schema {
+  readonly type: string;
+  readonly entries?: Readonly<Record<string, Schema>>;
+  readonly wrapped?: Schema;
+  readonly item?: Schema;
+  readonly options?: readonly Schema[];
+}
+
+interface FormatTables {
+  readonly operations: readonly string[];
+  readonly errorCodes: readonly string[];
+  readonly snapshotRows: Readonly<Record<string, number>>;
+  readonly manifest: readonly string[];
+  readonly identity: readonly string[];
+}
 
 const built = async (name: string) => await import(new URL(`../../../dist/${name}.js`, import.meta.url).href);
 
@@ -19,10 +29,10 @@ export async function builtLevel(): Promise<string> {
   return releaseForFeatureLevel(FEATURE_LEVELS.max);
 }
 
-export async function formatTables() {
-  const { SPECS }: typeof import('../../../src/ops/index.ts') = await built('ops/index');
+export async function formatTables(): Promise<FormatTables> {
+  const specs: typeof SPECS = (await built('ops/index')).SPECS;
   return {
-    operations: Object.entries(SPECS).map(([name, { tag, request, response }]) =>
+    operations: Object.entries(specs).map(([name, { tag, request, response }]) =>
       JSON.stringify([name, tag, request, response]).replaceAll('"', ''),
     ),
     errorCodes: Object.keys((await built('wire/errors')).ERROR_CODES).toSorted(),

@@ -10,12 +10,12 @@ export const RECORDINGS = path.resolve(import.meta.dirname, '../../process/upgra
 export const CHECKSUMS_FILE = 'checksums.txt';
 
 /** Returns the feature levels that have a recording, such as `0.3`. */
-export function recordedVersions() {
+export function recordedVersions(): string[] {
   return readdirSync(RECORDINGS).filter((name) => /^\d+\.\d+$/u.test(name));
 }
 
 /** Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`. */
-export async function checksumsOf(dir: string) {
+export async function checksumsOf(dir: string): Promise<string> {
   let lines = '';
   for (const name of (await readdir(dir)).toSorted()) {
     if (name === CHECKSUMS_FILE) continue;
@@ -26,7 +26,7 @@ export async function checksumsOf(dir: string) {
 }
 
 /** Unpacks a `.tar.gz` file, and returns `dir`. */
-export async function unpack(file: string, dir: string) {
+export async function unpack(file: string, dir: string): Promise<string> {
   await mkdir(dir, { recursive: true });
   await run('tar', ['-xzf', file, '-C', dir]);
   return dir;

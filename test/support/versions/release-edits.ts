@@ -4,12 +4,18 @@
 import path from 'node:path';
 
 export interface Release {
-  /** The GitHub user or organization, or `NO_OWNER` before the first release */
-  owner: string;
-  version: string;
+  /** The GitHub user or organization, or `NO_OWNER` before the first release. */
+  readonly owner: string;
+  readonly version: string;
 }
 
-/** The text of each file, by its path in the repository */
+interface ChangelogEntry {
+  readonly version: string;
+  /** Null while the version is unreleased. */
+  readonly date: string | null;
+}
+
+/** The text of each file, by its path in the repository. */
 export type Files = ReadonlyMap<string, string>;
 
 /** Stands for the owner in addresses until the first release. */
@@ -31,21 +37,19 @@ export function releaseOf(manifest: string): Release {
 }
 
 /** Throws unless the owner is a GitHub name. */
-export function checkOwner(owner: string) {
+export function checkOwner(owner: string): void {
   if (!/^[A-Za-z\d](?:-?[A-Za-z\d]){0,38}$/u.test(owner) || owner === NO_OWNER) {
     throw new Error(`"${owner}" is not a GitHub user or organization; for github.com/ada/quorate, pass ada`);
   }
 }
 
 /** Returns the owner's namespace for the image and the chart. Registries reject uppercase. */
-export function registryOf(owner: string) {
+export function registryOf(owner: string): string {
   return `ghcr.io/${owner.toLowerCase()}`;
 }
 
-/**
- * Returns the version and the date of the changelog's first section. The date is null while it is unreleased.
- */
-export function newestEntryOf(changelog: string) {
+/** Returns the version and the date of the changelog's first section. */
+export function newestEntryOf(changelog: string): ChangelogEntry {
   const [, heading = ''] = CHANGELOG_HEADING.exec(changelog) ?? [];
   const [, version, date = null] =
     /^(\d+\.\d+\.\d+) – (?:unreleased|(\d{4}-\d\d-\d\d))$/u.exec(heading) ?? [];
@@ -61,8 +65,7 @@ export function newestEntryOf(changelog: string) {
 
 /**
  * Returns the files as they are in the release commit of the changelog's newest version. Throws if the owner
- * is not a GitHub name, or if a passage to replace is missing.
- * @param date YYYY-MM-DD
+ * is not a GitHub name, or if a passage to replace is missing. `date` has the form YYYY-MM-DD.
  */
 export function releasedFiles(original: Files, owner: string, date: string): Files {
   checkOwner(owner);
@@ -86,7 +89,9 @@ export function releasedFiles(original: Files, owner: string, date: string): Fil
     }
   }
   for (const [file, text] of files) {
-    if (USER_FILE.test(file)) files.set(file, withNames(text, previous, { owner, version }));
+    if (USER_FILE.test(file) && !CLONE_COMPOSE_FILES.includes(file)) {
+      files.set(file, withNames(text, previous, { owner, version }));
+    }
   }
   const image = `${registryOf(owner)}/quorate`;
   replace('cluster/helm/values.yaml', /(?<=^image:\n {2}repository: ).*/mu, image);
@@ -101,14 +106,14 @@ export function releasedFiles(original: Files, owner: string, date: string): Fil
 }
 
 /** Makes the links of a published section relative to its new page. */
-function withLinksFrom(page: string, section: string) {
+function withLinksFrom(page: string, section: string): string {
   return section.replaceAll(/(?<=\]\()\.\.[^)#]+/gu, (link) =>
     path.posix.relative(path.posix.dirname(page), path.posix.join(PUBLISHED_SECTIONS, link)),
   );
 }
 
 /** Replaces the owner in addresses, and the version in the names of files and images. */
-function withNames(text: string, previous: Release, { owner, version }: Release) {
+function withNames(text: string, previous: Release, { owner, version }: Release): string {
   const oldVersion = `${previous.version.replaceAll('.', '[.]')}\\b`;
   return text
     .replaceAll(`github.com/${previous.owner}/quorate`, `github.com/${owner}/quorate`)

@@ -1,9 +1,11 @@
 /** Runs the build script in a tiny project, whose compiler copies one file and fails if it says so. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+
+import { ROOT } from '../../tidy/repository.ts';
 
 const COMPILER = `const fs = require('node:fs');
 fs.cpSync('src/kv', 'dist', { recursive: true });
@@ -17,15 +19,24 @@ function write(name: string, text: string): void {
   writeFileSync(at(name), text);
 }
 
-const build = () => spawnSync(process.execPath, [at('scripts/build/build.ts')], { encoding: 'utf8' });
+/** Uses the loader of the tiny project, because that checks the project's dependencies. */
+const build = () =>
+  spawnSync(process.execPath, ['--import', './scripts/ts-loader.mjs', 'scripts/build/build.ts'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
 const rebuilds = (): boolean => build().stderr.includes('Building');
 
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'quorate-build-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  cpSync(path.join(import.meta.dirname, '../../../scripts/build'), at('scripts/build'), { recursive: true });
+  for (const name of ['scripts/build', 'scripts/ts-loader.mjs']) {
+    cpSync(path.join(ROOT, name), at(name), { recursive: true });
+  }
+  write('package.json', '{ "type": "module" }');
   write('scripts/build/bundle.ts', '');
   write('node_modules/typescript/bin/tsc', COMPILER);
+  symlinkSync(path.join(ROOT, 'node_modules/esbuild'), at('node_modules/esbuild'));
   write('src/kv/a.ts', '1');
   expect(build().status).toBe(0);
 });
@@ -53,7 +64,7 @@ test('the output of a failed build is not reused, even after the edit is reverte
   expect(rebuilds()).toBe(true);
 });
 
-test.each(['node_modules', 'node_modules/typescript'])(
+test.each(['node_modules', 'node_modules/typescript', 'node_modules/esbuild'])(
   'without %s, a build says how to install it',
   (dir) => {
     rmSync(at(dir), { recursive: true });
@@ -61,7 +72,7 @@ test.each(['node_modules', 'node_modules/typescript'])(
     expect(build()).toMatchObject({
       status: 1,
       stdout: '',
-      stderr: expect.stringMatching(/^Cannot build Quorate: .*\nRun this first: npm ci .*\n$/u),
+      stderr: expect.stringMatching(/^The development dependencies .*\nRun this first: npm ci .*\n$/u),
     });
   },
 );

@@ -7,6 +7,11 @@ import { connect as connectToCluster } from 'quorate-kv';
 import { withPrefix } from '../../../support/etcd/grpc-frames.ts';
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly keys: number;
+  readonly rounds: number;
+}
+
 const KEYS_PER_TXN = 100;
 const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
@@ -26,7 +31,7 @@ const JSON_REQUESTS: readonly (readonly [path: string, body: string])[] = [
   ['/v3/kv/range', '{"key":"aw==","range_end":"bA=="}'],
 ];
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'requests of etcd clients with very many fields, and ranges of very many keys',
   full: { keys: 300_000, rounds: 3 },
   small: { keys: 50_000, rounds: 1 },

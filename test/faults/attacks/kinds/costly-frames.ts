@@ -1,8 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Attack } from '../attack.ts';
-import type { Wire } from '../raw-client.ts';
-import { connectRaw, pack, pingRoundTrip, uint } from '../raw-client.ts';
+import { connectRaw, pack, pingRoundTrip, uint, type Wire } from '../raw-client.ts';
+
+interface Size {
+  readonly rounds: number;
+  readonly connections: number;
+}
 
 const TIMEOUT_MS = 5_000;
 const REST_MS = 100;
@@ -29,7 +33,7 @@ function reads(count: number, query: Wire) {
 const emptyKeys = (count: number) => Array.from({ length: count }, () => new Uint8Array(0));
 const someKeys = Array.from({ length: 1_000 }, () => Uint8Array.of(97));
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'frames of two megabytes whose requests take a second',
   full: { rounds: 20, connections: 8 },
   small: { rounds: 1, connections: 4 },

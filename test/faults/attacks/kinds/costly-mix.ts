@@ -1,19 +1,23 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { encodeClientMessages } from '../../../../src/wire/messages/client-codec.ts';
 import { Random } from '../../../support/random.ts';
 import type { Attack } from '../attack.ts';
 import { costlyRequest } from '../costly-requests.ts';
 import { connectRaw } from '../raw-client.ts';
 
-const { encodeClientMessages }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
-  new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
-);
+interface Size {
+  readonly forMs: number;
+  readonly connections: number;
+  /** The seed of the random input, or null for a new seed in each run. */
+  readonly seed: number | null;
+}
 
 const PAUSE_MS = 20;
 /** The share of connections that never read their responses. */
 const DEAF_SHARE = 0.3;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'random valid requests at the limits for length, size and number',
   full: { forMs: 60_000, connections: 100, seed: null },
   // With twice as many, two processors and one disk are too little for what three nodes have to copy and

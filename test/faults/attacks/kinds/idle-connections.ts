@@ -4,7 +4,13 @@ import { connect } from 'node:net';
 
 import type { Attack } from '../attack.ts';
 
-export const attack: Attack = {
+interface Size {
+  readonly clients: number;
+  readonly peers: number;
+  readonly checks: number;
+}
+
+export const attack: Attack<Size> = {
   title: 'idle connections that fill both ports during health checks',
   full: { clients: 3_000, peers: 3_000, checks: 55 },
   small: { clients: 1_100, peers: 100, checks: 20 },

@@ -4,20 +4,23 @@ import type { WebSocket } from 'ws';
 
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { TxnOperation, TxnStep } from '../../../../src/ops/index.ts';
+import { decodeServerFrame } from '../../../../src/wire/messages/client-codec.ts';
 import type { Attack } from '../attack.ts';
 import { frameOf } from '../many-writes.ts';
 import { connectRaw } from '../raw-client.ts';
 
-const { decodeServerFrame }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
-  new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
-);
+interface Size {
+  readonly keys: number;
+  readonly sessions: number;
+  readonly touches: number;
+}
 
 const MAX_SESSIONS_BYTES = 256 << 20;
 const RANGE = { start: Buffer.from('app/'), end: Buffer.from('app0') };
 const LARGE = Buffer.from('large');
 const WRITE: TxnStep = { type: 'increment', key: Buffer.from('counter'), by: 1n };
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'small requests that read, return or keep large stored data',
   full: { keys: 500, sessions: 150, touches: 300 },
   small: { keys: 50, sessions: 50, touches: 300 },

@@ -1,7 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect } from 'quorate-kv';
+import { connect, type Db } from 'quorate-kv';
 
 import type { Attack } from '../attack.ts';
+
+interface Size {
+  readonly keys: number;
+  readonly untilTakenAgain: boolean;
+}
 
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;
@@ -16,7 +21,7 @@ const WRITERS = 4;
 const RECOVERY_MS = 150_000;
 const PAUSE_MS = 500;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'keys that fill the memory of every node',
   full: { keys: 2_000_000, untilTakenAgain: true },
   small: { keys: 60_000, untilTakenAgain: false },
@@ -49,7 +54,7 @@ export const attack: Attack = {
 };
 
 /** Deletes the keys and waits until the node accepts writes again. */
-async function takenAgain(db: Awaited<ReturnType<typeof connect>>) {
+async function takenAgain(db: Db) {
   await db.delete({ prefix: '0' });
   const until = performance.now() + RECOVERY_MS;
   while (!(await takes(db))) {
@@ -58,7 +63,7 @@ async function takenAgain(db: Awaited<ReturnType<typeof connect>>) {
   }
 }
 
-async function takes(db: Awaited<ReturnType<typeof connect>>) {
+async function takes(db: Db) {
   return await db.put('after', '').then(
     () => true,
     () => false,

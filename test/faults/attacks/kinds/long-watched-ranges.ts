@@ -3,6 +3,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Attack } from '../attack.ts';
 import { connectRaw, pack, pingRoundTrip } from '../raw-client.ts';
 
+interface Size {
+  readonly connections: number;
+}
+
 const WATCHES = 1_024;
 /** The number of watches that fit into a frame. */
 const TOGETHER = 128;
@@ -35,7 +39,7 @@ function watch(id: number, place: number) {
   ];
 }
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'watches of long ranges',
   full: { connections: 236 },
   small: { connections: 8 },

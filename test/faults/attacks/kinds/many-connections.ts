@@ -2,9 +2,15 @@ import type { Attack } from '../attack.ts';
 import { frameOf } from '../many-writes.ts';
 import { connectRaw, pingRoundTrip } from '../raw-client.ts';
 
+interface Size {
+  readonly connections: number;
+  readonly inFlight: number;
+  readonly forMs: number;
+}
+
 const VALUE = new Uint8Array(100);
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'one principal that writes over a hundred connections',
   full: { connections: 100, inFlight: 100, forMs: 20_000 },
   small: { connections: 100, inFlight: 30, forMs: 3_000 },

@@ -1,10 +1,16 @@
 import { repeatCalls } from '../../../support/etcd/grpc-frames.ts';
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly connections: number;
+  readonly inFlight: number;
+  readonly forMs: number;
+}
+
 /** A `RangeRequest` for the key `a`. */
 const GET = Buffer.of(0x0a, 1, 0x61);
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'thousands of calls that etcd clients send at the same moment',
   full: { connections: 30, inFlight: 1_000, forMs: 20_000 },
   small: { connections: 10, inFlight: 1_000, forMs: 3_000 },

@@ -1,19 +1,21 @@
 import { connect } from 'quorate-kv';
 import type { WebSocket } from 'ws';
 
+import { encodeClientMessages } from '../../../../src/wire/messages/client-codec.ts';
 import type { Attack } from '../attack.ts';
 import { connectRaw } from '../raw-client.ts';
 
-const { encodeClientMessages }: typeof import('../../../../src/wire/messages/client-codec.ts') = await import(
-  new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
-);
+interface Size {
+  readonly clients: number;
+  readonly reads: number;
+}
 
 const MIB = 1024 * 1024;
 const KEY = Buffer.from('large');
 const TIMEOUT_MS = 60_000;
 const PING_EVERY_MS = 5_000;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'large values that many clients read at the same time',
   full: { clients: 300, reads: 3 },
   small: { clients: 30, reads: 2 },

@@ -1,21 +1,33 @@
 import { request as httpRequest } from 'node:http';
-import type { ClientHttp2Session } from 'node:http2';
-import { connect } from 'node:http2';
+import { type ClientHttp2Session, connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { MessageType } from '../../../../src/etcd/protobuf/message.ts';
+import {
+  CompactionRequest,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../../../src/etcd/schema/kv.ts';
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+} from '../../../../src/etcd/schema/lease.ts';
+import { CampaignRequest, LeaderRequest, LockRequest } from '../../../../src/etcd/schema/lock.ts';
+import { WatchRequest } from '../../../../src/etcd/schema/watch.ts';
 import { withPrefix } from '../../../support/etcd/grpc-frames.ts';
 import { Random } from '../../../support/random.ts';
 import type { Attack } from '../attack.ts';
 import { corrupt, mutatedJson } from '../mutations.ts';
 
-const TYPES: Record<string, MessageType<unknown>> = {};
-for (const name of ['kv', 'lease', 'watch', 'lock']) {
-  Object.assign(
-    TYPES,
-    await import(new URL(`../../../../dist/etcd/schema/${name}.js`, import.meta.url).href),
-  );
+interface Size {
+  readonly forMs: number;
+  /** The seed of the random input, or null for a new seed in each run. */
+  readonly seed: number | null;
 }
 
 const LANES = 4;
@@ -32,39 +44,44 @@ const success = [{ request_range: range }, { request_txn: { compare, success: [{
 const watch = { ...keys, start_revision: 1, filters: [0], prev_kv: true, watch_id: 0, fragment: true };
 
 /** Methods that change the members or the leader are left out. */
-const CALLS: readonly (readonly [string, string, string, object])[] = [
-  ['etcdserverpb.KV/Range', 'kv/range', 'RangeRequest', range],
-  ['etcdserverpb.KV/Put', 'kv/put', 'PutRequest', put],
-  ['etcdserverpb.KV/DeleteRange', 'kv/deleterange', 'DeleteRangeRequest', deletion],
+const CALLS: readonly (readonly [
+  method: string,
+  path: string,
+  type: MessageType<unknown>,
+  sample: object,
+])[] = [
+  ['etcdserverpb.KV/Range', 'kv/range', RangeRequest, range],
+  ['etcdserverpb.KV/Put', 'kv/put', PutRequest, put],
+  ['etcdserverpb.KV/DeleteRange', 'kv/deleterange', DeleteRangeRequest, deletion],
   [
     'etcdserverpb.KV/Txn',
     'kv/txn',
-    'TxnRequest',
+    TxnRequest,
     { compare, success, failure: [{ request_delete_range: deletion }] },
   ],
-  ['etcdserverpb.KV/Compact', 'kv/compaction', 'CompactionRequest', { revision: 1 }],
-  ['etcdserverpb.Lease/LeaseGrant', 'lease/grant', 'LeaseGrantRequest', { TTL: 2, ID: 1 }],
-  ['etcdserverpb.Lease/LeaseRevoke', 'lease/revoke', 'LeaseRevokeRequest', { ID: 1 }],
-  ['etcdserverpb.Lease/LeaseKeepAlive', 'lease/keepalive', 'LeaseKeepAliveRequest', { ID: 1 }],
-  ['etcdserverpb.Lease/LeaseTimeToLive', 'lease/timetolive', 'LeaseTimeToLiveRequest', { ID: 1, keys: true }],
-  ['etcdserverpb.Watch/Watch', 'watch', 'WatchRequest', { create_request: watch, progress_request: {} }],
+  ['etcdserverpb.KV/Compact', 'kv/compaction', CompactionRequest, { revision: 1 }],
+  ['etcdserverpb.Lease/LeaseGrant', 'lease/grant', LeaseGrantRequest, { TTL: 2, ID: 1 }],
+  ['etcdserverpb.Lease/LeaseRevoke', 'lease/revoke', LeaseRevokeRequest, { ID: 1 }],
+  ['etcdserverpb.Lease/LeaseKeepAlive', 'lease/keepalive', LeaseKeepAliveRequest, { ID: 1 }],
+  ['etcdserverpb.Lease/LeaseTimeToLive', 'lease/timetolive', LeaseTimeToLiveRequest, { ID: 1, keys: true }],
+  ['etcdserverpb.Watch/Watch', 'watch', WatchRequest, { create_request: watch, progress_request: {} }],
   [
     'etcdserverpb.Watch/Watch',
     'watch',
-    'WatchRequest',
+    WatchRequest,
     { create_request: { key }, cancel_request: { watch_id: 0 } },
   ],
-  ['v3lockpb.Lock/Lock', 'lock/lock', 'LockRequest', { name: key, lease: 1 }],
+  ['v3lockpb.Lock/Lock', 'lock/lock', LockRequest, { name: key, lease: 1 }],
   [
     'v3electionpb.Election/Campaign',
     'election/campaign',
-    'CampaignRequest',
+    CampaignRequest,
     { name: key, lease: 1, value: key },
   ],
-  ['v3electionpb.Election/Observe', 'election/observe', 'LeaderRequest', { name: key }],
+  ['v3electionpb.Election/Observe', 'election/observe', LeaderRequest, { name: key }],
 ];
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'calls of etcd clients that are changed at random, cancelled, or never read',
   full: { forMs: 60_000, seed: null },
   small: { forMs: 3_000, seed: 1 },
@@ -108,9 +125,7 @@ function call(random: Random, session: ClientHttp2Session, target: object) {
 }
 
 /** Returns the text itself if it does not fit the type. */
-function encoded(name: string, text: string) {
-  const type = TYPES[name];
-  if (type === undefined) throw new Error(`unknown message ${name}`);
+function encoded(type: MessageType<unknown>, text: string) {
   try {
     return type.encode(Object(type.fromJson(JSON.parse(text))));
   } catch {

@@ -7,6 +7,12 @@ import { Random } from '../../../support/random.ts';
 import type { Attack } from '../attack.ts';
 import { mutatedFrame, mutatedRequest } from '../mutations.ts';
 
+interface Size {
+  readonly forMs: number;
+  /** The seed of the random input, or null for a new seed in each run. */
+  readonly seed: number | null;
+}
+
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
 const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v6' };
 const LANES = 8;
@@ -14,7 +20,7 @@ const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */
 const RESPONSE_MS = 50;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'recorded messages with parts of them changed at random',
   full: { forMs: 60_000, seed: null },
   small: { forMs: 5_000, seed: 1 },

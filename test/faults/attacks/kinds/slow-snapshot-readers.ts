@@ -5,9 +5,14 @@ import { connect } from 'quorate-kv';
 
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly readers: number;
+  readonly valuesMiB: number;
+}
+
 const MIB = 1024 * 1024;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'snapshots that are downloaded very slowly',
   // More than the system's socket buffers hold.
   full: { readers: 100, valuesMiB: 64 },

@@ -3,11 +3,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { beginCalls, withPrefix } from '../../../support/etcd/grpc-frames.ts';
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly connections: number;
+  readonly calls: number;
+  readonly heads: number;
+}
+
 /** The method needs no credentials. */
 const LOG_IN = '/etcdserverpb.Auth/Authenticate';
 const LINGER_MS = 2_000;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'calls of etcd clients that never end',
   full: { connections: 300, calls: 1_000, heads: 900 },
   small: { connections: 140, calls: 250, heads: 20 },

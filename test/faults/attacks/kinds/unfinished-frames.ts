@@ -1,11 +1,16 @@
 import { once } from 'node:events';
-import type { RequestOptions } from 'node:http';
-import { request } from 'node:http';
+import { type RequestOptions, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Attack } from '../attack.ts';
 import { pack, uint } from '../raw-client.ts';
+
+interface Size {
+  readonly frames: number;
+  readonly bodies: number;
+  readonly keptMiB: number;
+}
 
 const MIB = 1024 * 1024;
 /** The default limit of a request, minus its envelope. */
@@ -13,7 +18,7 @@ const BYTES = 1.5 * MIB - 1024;
 const HELLO = pack([[0, 1, 1, 'attack', null]]);
 const LINGER_MS = 2_000;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'large messages that all lack their last byte',
   full: { frames: 700, bodies: 300, keptMiB: 520 },
   small: { frames: 40, bodies: 20, keptMiB: 17 },
@@ -45,7 +50,7 @@ async function sendFrame(at: RequestOptions) {
       'sec-websocket-protocol': 'quorate.client.v1',
     },
   });
-  const opened: Promise<Socket | null> = new Promise((resolve) => {
+  const opened = new Promise<Socket | null>((resolve) => {
     upgrade.once('upgrade', (_response, socket) => resolve(socket));
     // On a busy machine this process is too slow for some of the handshakes.
     upgrade.once('response', () => resolve(null)).once('error', () => resolve(null));

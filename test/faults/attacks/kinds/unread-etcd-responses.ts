@@ -5,13 +5,18 @@ import { connect as connectToCluster } from 'quorate-kv';
 
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly connections: number;
+  readonly gets: number;
+}
+
 const VALUE = new Uint8Array(1024 * 1024 - 1_024).fill(1);
 const LINGER_MS = 3_000;
 /** The prefix of gRPC, and a `RangeRequest` for the key `large`. */
 const GET = Buffer.concat([Buffer.of(0, 0, 0, 0, 7, 0x0a, 5), Buffer.from('large')]);
 const HEADERS = { ':method': 'POST', ':path': '/etcdserverpb.KV/Range', 'content-type': 'application/grpc' };
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'responses to etcd clients that never read them',
   full: { connections: 10, gets: 500 },
   small: { connections: 4, gets: 100 },

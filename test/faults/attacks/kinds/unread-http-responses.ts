@@ -4,11 +4,15 @@ import { connect as connectToCluster } from 'quorate-kv';
 
 import type { Attack } from '../attack.ts';
 
+interface Size {
+  readonly gets: number;
+}
+
 /** JSON needs six characters for each of these bytes. */
 const VALUE = new Uint8Array(1024 * 1024).fill(1);
 const LINGER_MS = 2_000;
 
-export const attack: Attack = {
+export const attack: Attack<Size> = {
   title: 'HTTP responses that their client never reads',
   full: { gets: 2_500 },
   small: { gets: 200 },

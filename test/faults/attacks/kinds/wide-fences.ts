@@ -3,7 +3,11 @@ import { connect } from 'quorate-kv';
 import type { Attack } from '../attack.ts';
 import { writeAll } from '../many-writes.ts';
 
-export const attack: Attack = {
+interface Size {
+  readonly lingerMs: number;
+}
+
+export const attack: Attack<Size> = {
   title: 'one principal that fences all one-byte prefixes',
   full: { lingerMs: 10_000 },
   small: { lingerMs: 3_000 },
