@@ -87,7 +87,6 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
-      - run: npm run build
       - run: node --max-old-space-size=6000 scripts/campaigns/explore.ts
 
   # The tests run the attacks only at a small size, against nodes with a small heap.

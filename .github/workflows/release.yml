@@ -32,13 +32,13 @@ jobs:
       # This also checks that the names on npm are ours. Every job that publishes waits for it.
       - id: tag
         run: node scripts/release/check-tag.ts "$GITHUB_REPOSITORY" "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
-      - run: npm run release
+      - run: npm ci --ignore-scripts && npm run release
       - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release
           if-no-files-found: error
-      - run: npm ci --ignore-scripts && npm ci --ignore-scripts --prefix docs && npm run build --prefix docs
+      - run: npm ci --ignore-scripts --prefix docs && npm run build --prefix docs
       - uses: actions/upload-pages-artifact@v5
         with:
           path: docs/dist/site
