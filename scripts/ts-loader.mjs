@@ -1,5 +1,5 @@
 /**
- * Lets every supported version of Node.js run our TypeScript: `node --import ./scripts/ts-loader.mjs FILE.ts`.
+ * Lets every supported version of Node.js run our TypeScript: `node --import ./scripts/ts-loader.mjs SCRIPT`.
  * It changes no module resolution, so `quorate-kv` is the build in `dist`, as it is for users.
  *
  * Never put it into NODE_OPTIONS, which the nodes under test would inherit.

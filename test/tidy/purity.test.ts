@@ -12,15 +12,16 @@ const PURITY_RULES = /no-restricted-(?:globals|properties|types)|no-async-await|
 
 /** Lints all that the files below `start` load, as if it lay in a pure directory. */
 function impurities(files: readonly SourceFile[], start: string): readonly string[] {
-  const loads = new Map(
-    files.map((file) => [
-      file.path,
-      importsOf(file).flatMap(({ target, isTypeOnly }) => (isTypeOnly ? [] : target)),
-    ]),
-  );
-  const starts = [...loads.keys()].filter((name) => name.startsWith(start));
+  const byPath = new Map(files.map((file) => [file.path, file]));
+  const loadedBy = (name: string): readonly string[] => {
+    const file = byPath.get(name);
+    return file === undefined
+      ? []
+      : importsOf(file).flatMap(({ target, isTypeOnly }) => (isTypeOnly ? [] : target));
+  };
+  const starts = [...byPath.keys()].filter((name) => name.startsWith(start));
   if (starts.length === 0) return [`${start} does not exist`];
-  const reached = reachedFrom(starts, (name) => loads.get(name) ?? []);
+  const reached = reachedFrom(starts, loadedBy);
   return lint(
     files
       .filter(({ path }) => reached.has(path))

@@ -47,7 +47,7 @@ export interface MemoryAllocation {
   readonly requests: number;
   /**
    * The minimum memory budget for current and historical values. Larger machines get a larger budget
-   * (memory.ts). Values that exceed the budget are moved to a scratch file on disk.
+   * (memory-limits.ts). Values that exceed the budget are moved to a scratch file on disk.
    */
   readonly minValues: number;
   /** The memory for responses that clients have not read yet, and for their watches. */

@@ -1,4 +1,8 @@
-/** tsconfig.json maps `quorate-kv` to `src`. A loader that followed it would make benchmarks measure the sources. */
+/**
+ * tsconfig.json maps `quorate-kv` to `src`. A loader that followed it would make the benchmarks measure the
+ * sources.
+ * @module-tag long
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
