@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
+import type { Env } from '../test/support/engine/command.ts';
 import { withEngine } from '../test/support/engine/engine.ts';
 import { EngineMissing } from '../test/support/engine/missing.ts';
 import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.ts';
@@ -23,8 +24,6 @@ import {
 } from '../test/support/suite/capabilities.ts';
 import { type Outcome, summarize } from '../test/support/suite/summary.ts';
 import { TIERS, type Tier } from '../test/support/suite/tiers.ts';
-
-type Env = Readonly<Record<string, string>>;
 
 interface Options {
   readonly full: boolean;

@@ -107,8 +107,8 @@ async function measure(order: Partial<Order>): Promise<Profiled[]> {
 }
 
 async function clientProfile(): Promise<Profile> {
-  // The thread of the TypeScript loader writes a profile too. The name has the thread's ID, which is 0 for the
-  // main thread.
+  // The thread of the TypeScript loader writes a profile too. The name has the thread's ID, which is 0 for
+  // the main thread.
   const name = (await readdir(clientDirectory)).find((each) => /\.0\.\d+\.cpuprofile$/u.test(each)) ?? '';
   return JSON.parse(await readFile(path.join(clientDirectory, name), 'utf8'));
 }

@@ -15,7 +15,9 @@ export interface Edit {
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
-/** Applies the edits in order, and returns the new text of each changed file. Throws if one does not match. */
+/**
+ * Applies the edits in order, and returns the new text of each changed file. Throws if one does not match.
+ */
 export function editedSources(edits: readonly Edit[]): ReadonlyMap<string, string> {
   const sources = new Map<string, string>();
   for (const { file, find, replace } of edits) {

@@ -1,4 +1,7 @@
-/** What each part of the code may import. layers.test.ts enforces it, and docs/internals/architecture.md explains it. */
+/**
+ * What each part of the code may import. layers.test.ts enforces it, and docs/internals/architecture.md
+ * explains it.
+ */
 
 /** Each field is a list of words. A directory includes all that is below it. */
 export interface Layer {
@@ -10,7 +13,9 @@ export interface Layer {
   readonly packages?: string;
 }
 
-/** The files of `base` that use promises, and those that use the clock or the disk. Pure code gets neither. */
+/**
+ * The files of `base` that use promises, and those that use the clock or the disk. Pure code gets neither.
+ */
 const ASYNC = 'base/deferred.ts base/wait.ts';
 const HOST = `${ASYNC} base/system-clock.ts base/open-file.ts`;
 

@@ -3,10 +3,10 @@ import type { Millis } from '../../base/clock.ts';
 import type { Campaign, Leader, LeadershipTransfer, RaftState, RoleState } from './raft-state.ts';
 
 /**
- * Returns a node's Raft state as text, so that the model checker (test/simulator/explore) can recognize states that
- * it has already visited. Two nodes with equal fingerprints, logs and options react identically to all
- * further inputs, as long as no disk loses data. Times are relative to `now`, and ages are capped where they
- * no longer affect any decision.
+ * Returns a node's Raft state as text, so that the model checker (test/simulator/explore) can recognize
+ * states that it has already visited. Two nodes with equal fingerprints, logs and options react identically
+ * to all further inputs, as long as no disk loses data. Times are relative to `now`, and ages are capped
+ * where they no longer affect any decision.
  *
  * The outbox is left out, because it is empty directly after `drain`, which is when fingerprints are taken.
  * Cluster time is left out, because no decision depends on it. Health (health.ts) is left out, because it

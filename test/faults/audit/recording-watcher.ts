@@ -1,4 +1,7 @@
-/** A watch with the SDK that records its events for the checker (test/simulator/invariants/service/watches.ts). */
+/**
+ * A watch with the SDK that records its events for the checker
+ * (test/simulator/invariants/service/watches.ts).
+ */
 
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/client/index.ts';

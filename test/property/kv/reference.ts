@@ -1,6 +1,7 @@
 /**
- * Runs the reference model (test/simulator/model) beside a state machine under test. It adds no behavior: it keeps
- * the current state, and computes from scratch the events and the digest that the state machine must have.
+ * Runs the reference model (test/simulator/model) beside a state machine under test. It adds no behavior: it
+ * keeps the current state, and computes from scratch the events and the digest that the state machine must
+ * have.
  */
 import type {
   Bytes,

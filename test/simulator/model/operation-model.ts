@@ -38,8 +38,8 @@ interface OperationModel<N extends OpName> {
     context: StepContext,
   ) => OperationModelResult<N>;
   /**
-   * How the clients with a mixed workload draw this operation. Empty if other code in `simulator/workload` sends
-   * it.
+   * How the clients with a mixed workload draw this operation. Empty if other code in `simulator/workload`
+   * sends it.
    */
   readonly workload: N extends WriteName ? readonly WriteGenerator[] : readonly [];
 }

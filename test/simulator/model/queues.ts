@@ -1,4 +1,6 @@
-/** The operations of queues in the reference model. `simulator/swarm/queue` and `test/property/kv` send them. */
+/**
+ * The operations of queues in the reference model. `simulator/swarm/queue` and `test/property/kv` send them.
+ */
 import type { OperationOf, QueueName } from '../../../src/ops/index.ts';
 import {
   type JobState,

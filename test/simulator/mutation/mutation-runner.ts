@@ -1,6 +1,6 @@
 /**
- * Applies a mutant and lets its detector look for it. `npm run test:mutation` and ../mutants.test.ts share this
- * code.
+ * Applies a mutant and lets its detector look for it. `npm run test:mutation` and ../mutants.test.ts share
+ * this code.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';

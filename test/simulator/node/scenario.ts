@@ -1,6 +1,6 @@
 /**
- * What the runs with a cluster of their own (simulator/access, simulator/import, simulator/swarm/queue, simulator/swarm/transact,
- * simulator/swarm/progress) have in common.
+ * What the runs with a cluster of their own (simulator/access, simulator/import, simulator/swarm/queue,
+ * simulator/swarm/transact, simulator/swarm/progress) have in common.
  */
 import type { NodeSettings } from '../../../src/server/config/settings.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * A run with a cluster of its own and an operator, in which one node at a time fails (simulator/access, import,
- * queue, transact, progress).
+ * A run with a cluster of its own and an operator, in which one node at a time fails (simulator/access,
+ * import, queue, transact, progress).
  */
 import { ROOT } from '../../../src/kv/access/rules.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';

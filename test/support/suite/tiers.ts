@@ -3,11 +3,15 @@ import type { CapabilityName } from './capabilities.ts';
 
 export interface Tier {
   readonly name: string;
-  /** Its directory below `test/`, if that differs from `name`. It may lie in the directory of another tier. */
+  /**
+   * Its directory below `test/`, if that differs from `name`. It may lie in the directory of another tier.
+   */
   readonly directory?: string;
   /** The timeout of one test. It is generous, because it must hold on a busy machine. */
   readonly timeoutMs: number;
-  /** Groups run one after another, in ascending order. Those before `FIRST_GROUP_WITH_BUILD` run the sources. */
+  /**
+   * Groups run one after another, in ascending order. Those before `FIRST_GROUP_WITH_BUILD` run the sources.
+   */
   readonly group: number;
   /** Whether its files may run beside each other and beside those of its group. */
   readonly parallel: boolean;

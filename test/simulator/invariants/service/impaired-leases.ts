@@ -86,7 +86,9 @@ export class DiskHangs {
     this.#countedMs = RENEWED_TTL_MS / RENEWALS_PER_TTL + 2 * maxElectionTimeoutMs;
   }
 
-  /** Reports the nodes whose disks are stuck from now on. Returns the length of the hang that this ends, or 0. */
+  /**
+   * Reports the nodes whose disks are stuck from now on. Returns the length of the hang that this ends, or 0.
+   */
   setStuck(nodeIds: readonly string[], nowMs: number): number {
     const sinceMs = this.#hangSinceMs() ?? nowMs;
     this.#excludedMs += Math.max(0, nowMs - Math.max(this.#updatedAtMs, sinceMs + this.#countedMs));

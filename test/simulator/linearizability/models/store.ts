@@ -1,6 +1,6 @@
 /**
- * Lets the linearizability search use the reference model of the store (simulator/model). The search sees only one
- * group of keys and does not rely on the order of revisions, so its states are incomplete:
+ * Lets the linearizability search use the reference model of the store (simulator/model). The search sees
+ * only one group of keys and does not rely on the order of revisions, so its states are incomplete:
  *
  * - **The store's revision** is taken from each response, and serves only as the label of a change.
  * - **A write without a response** gives its records the revision `UNKNOWN`. The search guesses the result of
