@@ -107,7 +107,7 @@ async function runAll({ full, named }: Options): Promise<{ outcomes: readonly Ou
     name === 'docker' ? [...ENGINE_PROGRAMS, ...FAULT_TOOLS] : (CAPABILITIES[name].programs ?? []),
   );
   // apt and Docker mostly wait for the network and the disk, so the compiler and the linter run meanwhile.
-  const building = build(named.length === 0);
+  const building = step('build', ['run', 'build']);
   const checks = building.then(async () => (named.length === 0 ? await checkSources() : []));
   const [, built] = await Promise.all([provide(programs, print), building]);
   if (built.state === 'failed') return { outcomes: [built, ...(await checks)], lacks: {} };
@@ -118,13 +118,6 @@ async function runAll({ full, named }: Options): Promise<{ outcomes: readonly Ou
     return await runTests(tiers, { ...env, ...selection });
   });
   return { outcomes: [built, ...(await checks), ...outcomes], lacks };
-}
-
-/** Builds `dist`. `whole` is true if all tiers run. */
-async function build(whole: boolean) {
-  // Otherwise files that were removed from src/ would stay in dist/ and in the package.
-  if (whole) await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
-  return await step('build', ['run', 'build']);
 }
 
 async function checkSources() {

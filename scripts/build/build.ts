@@ -3,16 +3,32 @@
  * force a build.
  */
 import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 
 import { buildIfStale } from './build-cache.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const COMPILE = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'];
+/** Matches what the compiler writes. The files in `bin` and `console` are bundles, which have no single source. */
+const COMPILED = /^(?!bin\/|console\/)(.*)\.(?:js|d\.ts)$/u;
 
 await buildIfStale(ROOT, async () => {
   process.stderr.write('Building Quorate (dist is missing or out of date)...\n');
   const { status } = spawnSync(process.execPath, COMPILE, { cwd: ROOT, stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
+  removeOrphans();
   await import('./bundle.ts');
 });
+
+/**
+ * Removes the output of sources that were moved or deleted, which would otherwise be packed. Deleting all of
+ * `dist` instead would break the nodes that run from it meanwhile.
+ */
+function removeOrphans(): void {
+  for (const file of readdirSync(path.join(ROOT, 'dist'), { recursive: true, encoding: 'utf8' })) {
+    const [, name] = COMPILED.exec(file.replaceAll(path.sep, '/')) ?? [];
+    if (name !== undefined && !existsSync(path.join(ROOT, 'src', `${name}.ts`)))
+      rmSync(path.join(ROOT, 'dist', file));
+  }
+}

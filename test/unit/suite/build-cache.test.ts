@@ -1,6 +1,15 @@
 /** Runs the build script in a tiny project, whose compiler copies one file and fails if it says so. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
@@ -55,6 +64,13 @@ test.each([
 ])('%s triggers one build', (_, change) => {
   change();
   expect([rebuilds(), rebuilds()]).toEqual([true, false]);
+});
+
+test('a build removes the output of a deleted source file, and keeps the rest', () => {
+  const outputs = ['dist/kv/gone.js', 'dist/kv/gone.d.ts', 'dist/kv/a.js', 'dist/bin/quorate.js'];
+  for (const name of outputs) write(name, '');
+  expect(rebuilds()).toBe(true);
+  expect(outputs.filter((name) => existsSync(at(name)))).toEqual(['dist/kv/a.js', 'dist/bin/quorate.js']);
 });
 
 test('the output of a failed build is not reused, even after the edit is reverted', () => {
