@@ -76,9 +76,8 @@ export class DiskHangs {
    * counts an election timeout. So may a leader that was elected just before the hang.
    */
   readonly #countedMs: number;
-  /** The time since which each stuck disk has been stuck without interruption, by node ID. */
-  #stuckSinceMs: ReadonlyMap<string, number> = new Map();
-  #updatedAtMs = 0;
+  /** The current hang, with the nodes whose disks have been stuck throughout it; null if there is none. */
+  #hang: { readonly sinceMs: number; readonly nodeIds: readonly string[] } | null = null;
   #excludedMs = 0;
 
   constructor(diskCount: number, maxElectionTimeoutMs: number) {
@@ -90,16 +89,16 @@ export class DiskHangs {
    * Reports the nodes whose disks are stuck from now on. Returns the length of the hang that this ends, or 0.
    */
   setStuck(nodeIds: readonly string[], nowMs: number): number {
-    const sinceMs = this.#hangSinceMs() ?? nowMs;
-    this.#excludedMs += Math.max(0, nowMs - Math.max(this.#updatedAtMs, sinceMs + this.#countedMs));
-    this.#updatedAtMs = nowMs;
-    this.#stuckSinceMs = new Map(nodeIds.map((id) => [id, this.#stuckSinceMs.get(id) ?? nowMs]));
-    return this.#hangSinceMs() === sinceMs ? 0 : nowMs - sinceMs;
-  }
-
-  /** Returns since when the same disks have blocked every quorum; null if a quorum of disks works. */
-  #hangSinceMs(): number | null {
-    return [...this.#stuckSinceMs.values()].toSorted((a, b) => a - b)[this.#blockingCount - 1] ?? null;
+    const hang = this.#hang;
+    const stillStuck = hang?.nodeIds.filter((id) => nodeIds.includes(id)) ?? [];
+    if (hang !== null && stillStuck.length >= this.#blockingCount) {
+      this.#hang = { sinceMs: hang.sinceMs, nodeIds: stillStuck };
+      return 0;
+    }
+    this.#hang = nodeIds.length >= this.#blockingCount ? { sinceMs: nowMs, nodeIds } : null;
+    const lastedMs = nowMs - (hang?.sinceMs ?? nowMs);
+    this.#excludedMs += Math.max(0, lastedMs - this.#countedMs);
+    return lastedMs;
   }
 
   /**

@@ -64,6 +64,13 @@ describe('on slow disks', () => {
     expect(() => hangs.check(10_534, 20_000)).toThrow(/cluster time pauses while disks hang/);
   });
 
+  test('a disk that recovers while another one is stuck may complete a write, so a new hang begins', () => {
+    const hangs = new DiskHangs(3, ELECTION_TIMEOUT_MS);
+    hangs.setStuck(['n1', 'n2'], 0);
+    hangs.setStuck(['n1', 'n2', 'n3'], 1_000);
+    expect([hangs.setStuck(['n2', 'n3'], 20_000), hangs.setStuck([], 30_000)]).toEqual([20_000, 10_000]);
+  });
+
   test('disks that stall out of step are no hang, although a majority is stuck at every moment', () => {
     const nodes = ['n1', 'n2', 'n3'];
     const hangs = new DiskHangs(nodes.length, ELECTION_TIMEOUT_MS);
