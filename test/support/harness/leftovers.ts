@@ -10,7 +10,11 @@ const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
  * separate process does the work (reaper.ts).
  */
 export class Leftovers {
-  readonly #reaper = spawn(process.execPath, nodeArgs(REAPER), { stdio: ['pipe', 'ignore', 'inherit'] });
+  /** It has its own process group, so that Ctrl-C cannot kill it before it has installed its handlers. */
+  readonly #reaper = spawn(process.execPath, nodeArgs(REAPER), {
+    stdio: ['pipe', 'ignore', 'inherit'],
+    detached: true,
+  });
 
   constructor() {
     // A write fails if the reaper has already finished.
@@ -35,7 +39,7 @@ export class Leftovers {
   /** Resolves when all processes and directories are gone. */
   close(): Promise<void> {
     return new Promise((resolve) => {
-      if (this.#reaper.exitCode !== null) return resolve();
+      if (this.#reaper.exitCode !== null || this.#reaper.signalCode !== null) return resolve();
       this.#reaper.once('exit', () => resolve());
       this.#reaper.stdin.end();
     });

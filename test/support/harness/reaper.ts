@@ -15,7 +15,7 @@ const LAST_WORK_MS = 10_000;
 const alive = new Set<number>();
 const dirs = new Set<string>();
 
-// Ctrl-C reaches the whole process group, but this process must first wait for the end of its input.
+// A signal to all Node.js processes, as from `pkill node`, must not prevent the cleanup.
 process.on('SIGINT', () => {});
 process.on('SIGTERM', () => {});
 
