@@ -343,4 +343,9 @@ export const REGRESSIONS: readonly Regression[] = [
       found: 'the checker took disks that stalled out of step for one long hang, although writes completed',
     }),
   ),
+  {
+    seed: 3_720_055_061,
+    minutes: 2,
+    found: 'the SDK set a timer for a write that had just failed with its session, and then woke up forever',
+  },
 ];

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import {
   MAX_IN_FLIGHT_WRITES,
+  SESSION_REQUEST_TIMEOUT_MS,
   SESSION_RETRY_DELAY_MS,
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -509,6 +510,14 @@ it('a write that fails while it waits for a session is reported as not applied, 
   const once = hasty.submit(INCREMENT);
   hasty.disconnect('a:1');
   expect(hasty.result(once)).toBe('UNAVAILABLE not-applied');
+});
+
+it('without retries, a write that times out together with the opening of its session leaves no timer', () => {
+  const fixture = EngineFixture.threeNodes({ sessions: true, retry: false });
+  const ids = [1, 2].map((key) => fixture.submit(incrementOf(key), SESSION_REQUEST_TIMEOUT_MS));
+  fixture.advanceWithPongs(SESSION_REQUEST_TIMEOUT_MS);
+  expect(ids.map((id) => fixture.result(id))).toEqual(['TIMEOUT not-applied', 'TIMEOUT not-applied']);
+  expect(fixture.wakeAt).toBeGreaterThan(fixture.now);
 });
 
 it('a write that waits for a session at a node without a leader fails with NO_QUORUM at its deadline', () => {

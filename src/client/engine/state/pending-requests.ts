@@ -48,9 +48,11 @@ export class PendingRequests {
 
   /**
    * Sets the request's timer, which triggers a retry or a timeout, to `at` or the deadline, whichever is
-   * earlier.
+   * earlier. Does nothing if the request is no longer pending, because nothing would clear that timer. A list
+   * from `dueBy` can contain such a request, as the failure of one request can fail others.
    */
   setTimer(request: PendingRequest, at: Millis): void {
+    if (this.get(request.id) !== request) return;
     this.#deadlines.set(request.id & (this.#slots.length - 1), Math.min(at, request.deadline));
   }
 
