@@ -348,4 +348,9 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     found: 'the SDK set a timer for a write that had just failed with its session, and then woke up forever',
   },
+  {
+    seed: 3_720_055_168,
+    minutes: 2,
+    found: 'the health audit missed the commits of a leader that started and crashed between two checks',
+  },
 ];

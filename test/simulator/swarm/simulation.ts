@@ -207,6 +207,7 @@ class Simulation {
       nodes: this.nodes,
       conditions: this.network.conditions,
       members: () => this.#members,
+      highestAppliedIndex: () => archive.committed.length,
       isIntact: ({ member }) => !this.#corrupt.isLost(member) && archive.settledMembers.includes(member),
       clockLossMs: (fromMs, toMs) => maxClockLossMs(this.#plan, fromMs, toMs),
     });

@@ -43,6 +43,8 @@ export interface HealthAuditDeps {
   readonly nodes: readonly SimulatedNode[];
   readonly conditions: Pick<NetworkConditions, 'isBlocked'>;
   members(): readonly SimulatedNode[];
+  /** Returns the highest log index that any node has applied, even if that node has crashed since. */
+  highestAppliedIndex(): number;
   /**
    * Whether the node has its data and is a committed member. A node may find corruption long after the fault.
    */
@@ -82,7 +84,9 @@ export class HealthAudit {
    */
   check(nowMs: number, faultFreeSinceMs: number): void {
     const { nodes } = this.#cluster;
-    const committed = Math.max(...nodes.map(({ running }) => running?.runtime?.raft.commitIndex ?? 0));
+    // A leader may start, commit and crash between two checks, so the running nodes do not show every commit.
+    const commitIndexes = nodes.map(({ running }) => running?.runtime?.raft.commitIndex ?? 0);
+    const committed = Math.max(this.#cluster.highestAppliedIndex(), ...commitIndexes);
     if (committed > this.#committed || nodes.some((node) => this.#isIdleLeader(node))) this.#ableAtMs = nowMs;
     this.#committed = Math.max(this.#committed, committed);
     if (!this.#cluster.members().every(this.#cluster.isIntact)) this.#repairedAtMs = nowMs;
