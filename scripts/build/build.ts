@@ -10,7 +10,7 @@ import { buildIfStale } from './build-cache.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const COMPILE = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'];
-/** Matches what the compiler writes. The files in `bin` and `console` are bundles, which have no single source. */
+/** Matches what the compiler writes. `bin` and `console` hold bundles, which have no single source. */
 const COMPILED = /^(?!bin\/|console\/)(.*)\.(?:js|d\.ts)$/u;
 
 await buildIfStale(ROOT, async () => {
@@ -28,7 +28,8 @@ await buildIfStale(ROOT, async () => {
 function removeOrphans(): void {
   for (const file of readdirSync(path.join(ROOT, 'dist'), { recursive: true, encoding: 'utf8' })) {
     const [, name] = COMPILED.exec(file.replaceAll(path.sep, '/')) ?? [];
-    if (name !== undefined && !existsSync(path.join(ROOT, 'src', `${name}.ts`)))
+    if (name !== undefined && !existsSync(path.join(ROOT, 'src', `${name}.ts`))) {
       rmSync(path.join(ROOT, 'dist', file));
+    }
   }
 }
