@@ -353,4 +353,9 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     found: 'the health audit missed the commits of a leader that started and crashed between two checks',
   },
+  {
+    seed: 3_720_055_253,
+    minutes: 2,
+    found: 'the checker gave a node no time to catch up on 25 s of writes through a window of 512 bytes',
+  },
 ];

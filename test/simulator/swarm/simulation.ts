@@ -185,6 +185,7 @@ class Simulation {
         maxWriteMs: (node) => (isExempt(node) ? Infinity : this.#injector.maxWriteMs(node)),
         log: () => this.#singleHistory.archive.committed.map(({ entry }) => entry),
         isMajority: (nodes) => this.#isMajority(nodes),
+        highestAppliedIndex: () => this.#singleHistory.archive.committed.length,
       },
       { ...this.#recording, record: (operation) => this.#singleHistory.record(operation) },
       plan,

@@ -8,6 +8,10 @@
  *
  *   n3 is isolated, n1 and n2 are connected, and no leader is elected without n3        <- broken
  *   there are no faults, n1 leads, and n2 still forwards to the old leader              <- broken, by n2
+ *
+ * A node can serve a linearizable read only after it has caught up, and the time for that depends on what it
+ * has missed. So the deadline also starts again whenever the node's replication lag reaches a new low. A node
+ * that does not gain on the leader gets no extra time.
  */
 import { InvariantViolation } from '../model/invariant.ts';
 
@@ -32,6 +36,8 @@ export class Availability {
    * `#withinMs` of this time.
    */
   readonly #healthySinceMs = new Map<string, number>();
+  /** Each node's lowest replication lag since the majority formed, and when the node first reached it. */
+  readonly #lowestLag = new Map<string, { readonly entries: number; readonly atMs: number }>();
 
   /** The nodes that have not yet answered the final probe at the end of the run. */
   readonly #unserved = new Set<string>();
@@ -53,6 +59,7 @@ export class Availability {
    */
   setHealthy(nodes: readonly string[], nowMs: number): void {
     this.#healthySinceMs.clear();
+    this.#lowestLag.clear();
     for (const node of nodes) this.#healthySinceMs.set(node, nowMs);
   }
 
@@ -76,10 +83,17 @@ export class Availability {
     if (this.#healthySinceMs.has(node)) this.#healthySinceMs.set(node, nowMs);
   }
 
+  /** Reports how many committed entries the node has not applied yet. */
+  onLag(node: string, entries: number, nowMs: number): void {
+    const lowest = this.#lowestLag.get(node);
+    if (lowest === undefined || entries < lowest.entries) this.#lowestLag.set(node, { entries, atMs: nowMs });
+  }
+
   /** Checks that every healthy node has answered a probe within the deadline. @throws InvariantViolation */
   check(nowMs: number): void {
     for (const [node, sinceMs] of this.#healthySinceMs) {
-      if (nowMs - sinceMs < this.#withinMs) continue;
+      const gainedAtMs = this.#lowestLag.get(node)?.atMs ?? sinceMs;
+      if (nowMs - Math.max(sinceMs, gainedAtMs) < this.#withinMs) continue;
       const { precondition = `${[...this.#healthySinceMs.keys()].join(', ')} had no faults` } = this.#options;
       const detail = `${precondition}, but completed no client's write and read for ${nowMs - sinceMs} ms`;
       throw new InvariantViolation(this.#options.invariant, node, nowMs, detail);

@@ -21,6 +21,8 @@ export interface AvailabilityAuditDeps extends ImpairmentAuditDeps {
   isImpaired(this: void, node: SimulatedNode): boolean;
   /** Whether these nodes can elect a leader and commit without the others. */
   isMajority(this: void, nodes: readonly SimulatedNode[]): boolean;
+  /** Returns the highest log index that any node has applied, even if that node has crashed since. */
+  highestAppliedIndex(): number;
 }
 
 export class AvailabilityAudit {
@@ -85,6 +87,10 @@ export class AvailabilityAudit {
   check(): void {
     this.refreshHealthyMajority();
     const nowMs = this.#cluster.kernel.now();
+    for (const { id, running } of this.#cluster.nodes) {
+      const appliedIndex = running?.runtime?.raft.status().lastApplied ?? 0;
+      this.#service.onLag(id, this.#cluster.highestAppliedIndex() - appliedIndex, nowMs);
+    }
     this.#service.check(nowMs);
     this.impairments?.check();
     const due = this.#service.nodesToProbe(nowMs);

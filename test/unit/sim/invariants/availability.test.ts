@@ -39,6 +39,17 @@ test('the deadline for responses restarts when the healthy majority changes, and
   expect(service.nodesToProbe(9_000)).toEqual([]);
 });
 
+test('a node that is catching up gets more time, but only while its lag reaches new lows', () => {
+  const service = new Availability(800);
+  service.setHealthy([A], 1_000);
+  service.onLag(A, 500, 1_000);
+  service.onLag(A, 300, 1_700);
+  service.onLag(A, 400, 2_000);
+  service.onLag(A, 300, 2_400);
+  service.check(2_499);
+  expect(() => service.check(2_500)).toThrow(/a healthy majority serves is broken by n1/);
+});
+
 test('after the final healing every node is probed, and one that does not respond is a violation', () => {
   const service = new Availability(800);
   service.setHealthy([A, B], 1_000);
