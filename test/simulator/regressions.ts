@@ -358,4 +358,10 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     found: 'the checker gave a node no time to catch up on 25 s of writes through a window of 512 bytes',
   },
+  {
+    seed: 3_720_055_448,
+    minutes: 2,
+    found:
+      'after a split brain, the runbook and the simulator started an emptied node whose only peer was itself',
+  },
 ];

@@ -75,7 +75,8 @@ export class SimulatedNode {
   idleAtMs = 0;
   /** The highest number of client connections, sessions or leases that the node has had after a turn. */
   peakClientCount = 0;
-  readonly settings: NodeSettings;
+  /** The settings of the node's next start. */
+  settings: NodeSettings;
   readonly disk: SimulatedDisk;
   /**
    * The free space that the node's disk reports; null for unknown. If it is null when a process starts, that

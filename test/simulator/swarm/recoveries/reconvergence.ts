@@ -63,6 +63,7 @@ export class Reconvergence {
       else if (this.#last?.assessment?.chosen === null) return null;
       if (kernel.now() - ledAtMs > LEADERLESS_MS) this.#recover();
       this.addMissingNodes();
+      if (leader !== null) this.#giveNewNodesAPeer(leader);
       return leader === null
         ? `there is no leader (${this.#last?.error?.message})`
         : this.#findStraggler(leader);
@@ -127,6 +128,25 @@ export class Reconvergence {
       const isElsewhere =
         (genesis?.clusterId ?? kept.id) !== kept.id || !lineage.includes(replaces?.clusterId ?? kept.id);
       if (isElsewhere) wipe(node);
+    }
+  }
+
+  /**
+   * Does what `member add` says for an empty node whose `--peers` lists no member: restarts it with one. The
+   * cluster knows only the name of an invited node, so it cannot greet that node.
+   */
+  #giveNewNodesAPeer(leader: SimulatedNode): void {
+    const names = namesKnownTo(leader);
+    for (const node of this.members) {
+      const { peers } = node.settings;
+      const { genesis = null, replaces = null } = node.disk.identity ?? {};
+      if (genesis !== null || replaces !== null || peers.some(({ id }) => names.includes(id))) continue;
+      node.crash('kill');
+      node.settings = {
+        ...node.settings,
+        peers: [...peers, { id: leader.id, address: leader.settings.peerListen }],
+      };
+      node.start();
     }
   }
 
