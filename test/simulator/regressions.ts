@@ -364,4 +364,9 @@ export const REGRESSIONS: readonly Regression[] = [
     found:
       'after a split brain, the runbook and the simulator started an emptied node whose only peer was itself',
   },
+  {
+    seed: 3_720_055_849,
+    minutes: 2,
+    found: 'a node that had given way to a recovered cluster during its start still started its old runtime',
+  },
 ];

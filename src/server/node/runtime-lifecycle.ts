@@ -54,7 +54,7 @@ export class RuntimeLifecycle {
   readonly #installer: SnapshotInstaller;
   #runtime: NodeRuntime | null = null;
   #opening: Promise<void> = Promise.resolve();
-  #closed = false;
+  #isHalted = false;
   #warningsLogged = 0;
   /** What is being done to open the next runtime. */
   #openingStep = 'opening the log';
@@ -166,7 +166,13 @@ export class RuntimeLifecycle {
     this.#enqueue(() => this.#openOrReportDataLoss(null));
   }
 
+  /** Stops the runtime for good. A runtime that is still being opened never starts. */
   halt(): void {
+    this.#isHalted = true;
+    this.#haltRuntime();
+  }
+
+  #haltRuntime(): void {
     this.#stopProgressLog();
     this.#runtime?.halt();
     this.#guard.halt();
@@ -179,7 +185,6 @@ export class RuntimeLifecycle {
 
   /** Stops the runtime and closes its state machine. Resolves when no disk operation is in progress. */
   async close(): Promise<void> {
-    this.#closed = true;
     this.halt();
     await this.#writeCounts.close();
     await this.#opening;
@@ -189,7 +194,6 @@ export class RuntimeLifecycle {
 
   /** Stores the commit index, which is otherwise stored only with the next entry. Only `close` may follow. */
   async storeCommitIndex(): Promise<void> {
-    this.#closed = true;
     this.halt();
     await this.#runtime?.storeCommitIndex();
   }
@@ -205,7 +209,7 @@ export class RuntimeLifecycle {
 
   #handleDataLoss(error: unknown): void {
     if (!isDataLoss(error) || !this.#directory.hasOtherVoters) throw error;
-    if (!this.#closed) this.#node.dataLost(error);
+    if (!this.#isHalted) this.#node.dataLost(error);
   }
 
   /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
@@ -238,8 +242,8 @@ export class RuntimeLifecycle {
    * now.
    */
   #onLogRegression(reason: string): void {
-    if (this.#runtime === null || this.#closed) return;
-    this.halt();
+    if (this.#runtime === null || this.#isHalted) return;
+    this.#haltRuntime();
     const { dataDir } = this.#settings;
     try {
       this.#handleDataLoss(new QuorateError('REPAIRING', `${dataDir} is an older copy: ${reason}`));
@@ -267,7 +271,7 @@ export class RuntimeLifecycle {
     for (; this.#warningsLogged < warnings.length; this.#warningsLogged += 1) {
       this.#log.warn({}, warnings[this.#warningsLogged] ?? '');
     }
-    if (this.#closed) return fetched?.machine.close();
+    if (this.#isHalted) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
     // `fetched` is a state built from a peer's snapshot. Use it only if that snapshot is completely on disk.
@@ -283,7 +287,7 @@ export class RuntimeLifecycle {
     // begins, so the node cannot start from them.
     else this.#enqueue(() => snapshots.deleteAllExcept(new Set(snapshots.manifests.map(({ id }) => id))));
     await this.#prepareReplay(restored.machine, log.recovered.commitHint);
-    if (this.#closed) return restored.machine.close();
+    if (this.#isHalted) return restored.machine.close();
     const runtime = new NodeRuntime({
       settings: this.#settings,
       genesis: this.#genesis,
@@ -325,7 +329,7 @@ export class RuntimeLifecycle {
     machine.sortKeysAt(commitIndex);
     for (
       machine.advance(SORT_TURN_US);
-      machine.isUnfinished && !this.#closed;
+      machine.isUnfinished && !this.#isHalted;
       machine.advance(SORT_TURN_US)
     ) {
       await new Promise<void>((resolve) => void this.#host.clock.endOfTurn(resolve));
@@ -333,7 +337,7 @@ export class RuntimeLifecycle {
   }
 
   #restartFromSnapshot(manifest: SnapshotManifest): void {
-    if (this.#runtime === null || this.#closed) return;
+    if (this.#runtime === null || this.#isHalted) return;
     this.#log.info({ id: manifest.id }, 'installing a snapshot');
     this.#logProgress();
     this.#closeRuntime(this.#runtime);
@@ -356,7 +360,7 @@ export class RuntimeLifecycle {
    * again.
    */
   async #installSnapshotAndOpen(manifest: SnapshotManifest): Promise<void> {
-    if (this.#closed) return;
+    if (this.#isHalted) return;
     const fetched = await this.#installer.install(manifest);
     if (fetched !== null) {
       this.#log.info({ index: manifest.last.index }, 'installed a snapshot');

@@ -46,3 +46,15 @@ test.each(Object.entries(CASES))(
     expect(node.failures).toEqual([]);
   },
 );
+
+test('a node that halts while it opens its next runtime does not start that runtime', async () => {
+  const behind = await laggingFollower();
+  const { node } = behind;
+  behind.tell();
+  await node.until(() => node.lifecycle.running === null);
+  node.lifecycle.halt();
+  await node.run(1_000);
+  expect(node.lifecycle.running).toBeNull();
+  await node.lifecycle.close();
+  expect(node.failures).toEqual([]);
+});
