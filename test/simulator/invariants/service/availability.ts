@@ -10,13 +10,15 @@
  *   there are no faults, n1 leads, and n2 still forwards to the old leader              <- broken, by n2
  *
  * A node can serve a linearizable read only after it has caught up, and the time for that depends on what it
- * has missed. So the deadline also starts again whenever the node's replication lag reaches a new low. A node
- * that does not gain on the leader gets no extra time.
+ * has missed. So the deadline also starts again whenever the node's replication lag reaches a new low, up to
+ * `MAX_CATCH_UP_DEADLINES`. A node whose lag does not fall gets no extra time.
  */
 import { InvariantViolation } from '../model/invariant.ts';
 
 const SERVICE = 'a healthy majority serves';
 const EVERY_NODE = 'every node serves after healing';
+/** The longest time for a node that is catching up, as a multiple of `withinMs`. */
+const MAX_CATCH_UP_DEADLINES = 4;
 
 export interface AvailabilityOptions {
   /** The name under which a late response is reported. */
@@ -33,7 +35,7 @@ export class Availability {
   /**
    * For each node of the healthy majority, the time at which it last answered a probe request. Until its
    * first response, the time at which the majority formed. The node must answer the next probe within
-   * `#withinMs` of this time.
+   * `#withinMs` of this time, unless it is catching up.
    */
   readonly #healthySinceMs = new Map<string, number>();
   /** Each node's lowest replication lag since the majority formed, and when the node first reached it. */
@@ -93,7 +95,8 @@ export class Availability {
   check(nowMs: number): void {
     for (const [node, sinceMs] of this.#healthySinceMs) {
       const gainedAtMs = this.#lowestLag.get(node)?.atMs ?? sinceMs;
-      if (nowMs - Math.max(sinceMs, gainedAtMs) < this.#withinMs) continue;
+      const isInTime = nowMs - Math.max(sinceMs, gainedAtMs) < this.#withinMs;
+      if (isInTime && nowMs - sinceMs < MAX_CATCH_UP_DEADLINES * this.#withinMs) continue;
       const { precondition = `${[...this.#healthySinceMs.keys()].join(', ')} had no faults` } = this.#options;
       const detail = `${precondition}, but completed no client's write and read for ${nowMs - sinceMs} ms`;
       throw new InvariantViolation(this.#options.invariant, node, nowMs, detail);

@@ -50,6 +50,15 @@ test('a node that is catching up gets more time, but only while its lag reaches 
   expect(() => service.check(2_500)).toThrow(/a healthy majority serves is broken by n1/);
 });
 
+test('a node that catches up too slowly is a violation after four times the time limit', () => {
+  const service = new Availability(800);
+  service.setHealthy([A], 1_000);
+  service.onLag(A, 500, 1_000);
+  service.onLag(A, 499, 4_000);
+  service.check(4_199);
+  expect(() => service.check(4_200)).toThrow(/a healthy majority serves is broken by n1/);
+});
+
 test('after the final healing every node is probed, and one that does not respond is a violation', () => {
   const service = new Availability(800);
   service.setHealthy([A, B], 1_000);
