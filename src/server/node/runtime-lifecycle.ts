@@ -243,6 +243,7 @@ export class RuntimeLifecycle {
    */
   #onLogRegression(reason: string): void {
     if (this.#runtime === null || this.#isHalted) return;
+    // After `halt`, the data loss would not be reported.
     this.#haltRuntime();
     const { dataDir } = this.#settings;
     try {

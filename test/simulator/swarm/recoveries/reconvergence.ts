@@ -133,7 +133,8 @@ export class Reconvergence {
 
   /**
    * Does what `member add` says for an empty node whose `--peers` lists no member: restarts it with one. The
-   * cluster knows only the name of an invited node, so it cannot greet that node.
+   * cluster knows only the name of an invited node, so it cannot greet that node. `--peers` always lists the
+   * node itself, so a member that has lost its data is left alone, and must rejoin by itself.
    */
   #giveNewNodesAPeer(leader: SimulatedNode): void {
     const names = namesKnownTo(leader);
