@@ -29,6 +29,8 @@ export class CommittedEntriesPreserved implements Invariant {
   readonly eventTypes = ['opened', 'bootstrapped', 'started', 'restored', 'applied', 'ended'] as const;
   readonly #tree = new HistoryTree();
   readonly #nodes = new Map<string, TrackedNode>();
+  /** The last committed entry of each log from which `quorate recover` has bootstrapped a cluster. */
+  readonly #recoveredFrom: HistoryPoint[] = [];
   readonly #markOf: (name: string) => string;
   #allowFork = false;
 
@@ -67,6 +69,8 @@ export class CommittedEntriesPreserved implements Invariant {
           observation.type === 'opened' && observation.retainedClusters?.includes(node.cluster) === true;
         if (isRetained) node.lastCommitted = null;
         else this.#checkDirectoryDiscard(node, nowMs);
+      } else if (observation.cluster !== node.cluster && node.lastCommitted !== null) {
+        this.#recoveredFrom.push(node.lastCommitted);
       }
       node.member = observation.node;
       node.cluster = observation.cluster;
@@ -119,14 +123,18 @@ export class CommittedEntriesPreserved implements Invariant {
     if (lastCommitted === null || point.index > lastCommitted.index) node.lastCommitted = point;
   }
 
-  /** Checks a node that has replaced its directory by itself. Its history must remain on another node. */
+  /**
+   * Checks a node that has replaced its directory by itself. Its history must remain on another node, or in a
+   * recovered cluster.
+   */
   #checkDirectoryDiscard(node: TrackedNode, nowMs: number): void {
     const { member, lastCommitted } = node;
     node.lastCommitted = null;
     const others = [...this.#nodes.values()].map((other) => other.lastCommitted);
     const forked = others.find((other) => haveDiverged(lastCommitted, other));
     if (lastCommitted === null || forked === undefined) return;
-    if (others.some((other) => haveDiverged(other, forked) && !haveDiverged(other, lastCommitted))) return;
+    const copies = [...others, ...this.#recoveredFrom];
+    if (copies.some((other) => haveDiverged(other, forked) && !haveDiverged(other, lastCommitted))) return;
     const detail = `it gives up its directory, the last one with its history up to ${lastCommitted.index}@${lastCommitted.term}`;
     throw new InvariantViolation(this.name, member, nowMs, detail);
   }
