@@ -369,4 +369,14 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     found: 'a node that had given way to a recovered cluster during its start still started its old runtime',
   },
+  {
+    seed: 3_720_055_917,
+    minutes: 2,
+    found: 'after a fork, the nodes kept a membership of the stopped history, and no node could join',
+  },
+  {
+    seed: 3_720_055_924,
+    minutes: 2,
+    found: 'the checker overlooked that a recovered cluster had the log of a node that gave up its data',
+  },
 ];

@@ -237,6 +237,7 @@ export class Peers {
         peers: () => this.#joinTargets(directory.identity.genesis !== null),
         missing: () => this.#missingMembers(),
         onPoll: () => {
+          this.#revertMembersToLog();
           this.#forwardAddressChanges();
           this.forks.poll();
           this.#links.flush();
@@ -368,9 +369,28 @@ export class Peers {
     if (this.#identity.genesis === null && this.bootstrapping.isFresh) {
       return this.#effects.admitted(genesis, membership);
     }
+    if (this.#upToDateRaft !== null) return;
     this.members
       .adoptMembership(membership, this.#links)
       .catch((error: unknown) => this.#effects.failed(error));
+  }
+
+  /**
+   * The Raft core, if this node has a leader and everything that the leader has committed; otherwise null.
+   * Only the log then says who the members are. A membership that a peer reports serves to find a leader, and
+   * cannot be checked for a fork.
+   */
+  get #upToDateRaft(): Raft | null {
+    const runtime = this.#effects.runtime();
+    if (runtime === null || !runtime.loop.view.hasReachableLeader) return null;
+    const { commitIndex, leaderCommit } = runtime.raft.status();
+    return commitIndex === leaderCommit ? runtime.raft : null;
+  }
+
+  #revertMembersToLog(): void {
+    const raft = this.#upToDateRaft;
+    if (raft === null) return;
+    this.members.revertToLog(raft, this.#links).catch((error: unknown) => this.#effects.failed(error));
   }
 
   #onRecoveredClusterNamed(address: string, recoveredCluster: Genesis): void {

@@ -14,6 +14,7 @@ import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contr
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
+import type { RaftStatus } from '../../../raft/status.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../../transport/index.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
@@ -64,6 +65,9 @@ export interface MembershipRuntime extends Pick<ActiveRuntime, 'post'> {
 }
 
 type MembershipStore = Pick<NodeDirectory, 'identity' | 'saveMembership'>;
+type MembershipLog = Pick<Raft, 'membershipAt'> & {
+  status(): Pick<RaftStatus, 'commitIndex' | 'membership' | 'membershipIndex'>;
+};
 type MemberLinks = Pick<PeerLinks, 'setMembers'>;
 
 export interface MembersEffects {
@@ -182,6 +186,22 @@ export class ClusterMembers {
     if (this.#uncommitted !== null && this.#uncommitted.index <= latest.index) this.#uncommitted = null;
     this.#updateLinks(links);
     await this.#directory.saveMembership(latest);
+  }
+
+  /**
+   * Returns to the memberships of the log if the adopted membership has a higher index. The log must have
+   * everything that the leader has committed. The adopted membership then comes from the other history of a
+   * fork, and would hide every change up to its index. If the leader was merely deposed, this node adopts
+   * that membership again once it has lost the leader.
+   */
+  async revertToLog(raft: MembershipLog, links: MemberLinks): Promise<void> {
+    const { commitIndex, membership, membershipIndex: index } = raft.status();
+    const committed = raft.membershipAt(commitIndex);
+    if (committed.index >= this.index) return;
+    this.#latestCommitted = committed;
+    this.#uncommitted = index > committed.index ? { membership, index } : null;
+    this.#updateLinks(links);
+    await this.#directory.saveMembership(committed);
   }
 
   onLinkUp(peer: MemberId, zone: string | null): void {

@@ -104,6 +104,21 @@ test('a leader that returns with a long uncommitted tail learns the current memb
   expect(n1.linkedWith).toEqual(['n1', 'n4', 'n5']);
 });
 
+test('a node drops a membership of another history, and follows the changes of its own log again', async () => {
+  const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
+  const committed = { index: 10, membership: membershipOf('n1 n2 n3') };
+  const pending = membershipOf('n1 n2 n3', 'n4');
+  n1.becomes(committed.membership, committed.index);
+  await n1.members.adoptMembership({ index: 90, membership: membershipOf('n1 n2 n5') }, n1.links);
+  n1.becomes(pending, 30, false);
+  const status = { commitIndex: 20, membership: pending, membershipIndex: 30 };
+  await n1.members.revertToLog({ status: () => status, membershipAt: () => committed }, n1.links);
+  expect(n1.linkedWith).toEqual(['n1', 'n2', 'n3', 'n4']);
+  expect(n1.identity.membership).toEqual(committed);
+  n1.becomes(pending, 30);
+  expect(n1.members.index).toBe(30);
+});
+
 test('a member that announces a new address is dialed there, and the leader stores the address once it connects', () => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n3'), 10);

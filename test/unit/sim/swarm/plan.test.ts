@@ -173,7 +173,7 @@ describe('scaled-down limits', () => {
       ({ seed, kinds, ...options }) => kinds === undefined && generatePlan(seed, options).isNearLimits,
     );
     expect(scaled.map(({ seed }) => seed)).toEqual([
-      670_049, 3_012_326, 3_210_794_930, 3_587_433_914, 3_720_055_168, 3_720_055_253,
+      670_049, 3_012_326, 3_210_794_930, 3_587_433_914, 3_720_055_168, 3_720_055_253, 3_720_055_924,
     ]);
   });
 });
