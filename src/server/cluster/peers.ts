@@ -361,8 +361,9 @@ export class Peers {
 
   /**
    * Handles a peer's confirmation that this node is a member. If this node has no genesis record (cluster id
-   * and first voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second
-   * case includes a new node that received the genesis record while it waited for the confirmation.
+   * and first voters) yet, it now joins the cluster. Otherwise it only updates its membership, unless its
+   * log is up to date. The second case includes a new node that received the genesis record while it waited
+   * for the confirmation.
    */
   #onAdmitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void {
     this.#rememberClients(clients.filter(({ id }) => !this.lastClients.has(id)));
@@ -376,9 +377,9 @@ export class Peers {
   }
 
   /**
-   * The Raft core, if this node has a leader and everything that the leader has committed; otherwise null.
-   * Only the log then says who the members are. A membership that a peer reports serves to find a leader, and
-   * cannot be checked for a fork.
+   * The Raft core, if this node has a leader and every entry that the leader has reported as committed;
+   * otherwise null. Only the log then says who the members are. A membership that a peer reports serves to
+   * find a leader, and cannot be checked for a fork.
    */
   get #upToDateRaft(): Raft | null {
     const runtime = this.#effects.runtime();

@@ -168,8 +168,7 @@ export class ClusterMembers {
     // Store only committed memberships. Stored memberships are compared by log index. An uncommitted
     // membership may be overwritten by one with a lower index, and would then wrongly appear to be the newer
     // of the two.
-    if (!isCommitted || membership.roster === undefined) return;
-    if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
+    if (!isNew || !isCommitted || membership.roster === undefined) return;
     this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
       this.#effects.failed(error);
     });
@@ -190,9 +189,9 @@ export class ClusterMembers {
 
   /**
    * Returns to the memberships of the log if the adopted membership has a higher index. The log must have
-   * everything that the leader has committed. The adopted membership then comes from the other history of a
-   * fork, and would hide every change up to its index. If the leader was merely deposed, this node adopts
-   * that membership again once it has lost the leader.
+   * everything that the leader has committed. The adopted membership may come from the other history of a
+   * fork, and would then hide every change up to its index. If this node's view of the leader was merely out
+   * of date, the log or a peer supplies that membership again.
    */
   async revertToLog(raft: MembershipLog, links: MemberLinks): Promise<void> {
     const { commitIndex, membership, membershipIndex: index } = raft.status();

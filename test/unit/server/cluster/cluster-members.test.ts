@@ -112,11 +112,13 @@ test('a node drops a membership of another history, and follows the changes of i
   await n1.members.adoptMembership({ index: 90, membership: membershipOf('n1 n2 n5') }, n1.links);
   n1.becomes(pending, 30, false);
   const status = { commitIndex: 20, membership: pending, membershipIndex: 30 };
-  await n1.members.revertToLog({ status: () => status, membershipAt: () => committed }, n1.links);
+  const saved = n1.members.revertToLog({ status: () => status, membershipAt: () => committed }, n1.links);
   expect(n1.linkedWith).toEqual(['n1', 'n2', 'n3', 'n4']);
-  expect(n1.identity.membership).toEqual(committed);
+  // The change commits while the identity file still has index 90.
   n1.becomes(pending, 30);
-  expect(n1.members.index).toBe(30);
+  await saved;
+  await setImmediate();
+  expect(n1.identity.membership).toEqual({ index: 30, membership: pending });
 });
 
 test('a member that announces a new address is dialed there, and the leader stores the address once it connects', () => {
