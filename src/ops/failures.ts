@@ -93,8 +93,8 @@ export type StepFailure =
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 
 /**
- * Why the session table rejected a request. After `TOO_MANY_UNACKNOWLEDGED` the client may retry with the
- * same sequence number.
+ * Why the session table rejected a request. After `OUT_OF_ORDER` and `TOO_MANY_UNACKNOWLEDGED` the client
+ * may retry with the same sequence number.
  */
 export type SessionFailure =
   /** The session was opened by another client identity, `owner`. */
@@ -106,7 +106,9 @@ export type SessionFailure =
    * response.
    */
   | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
-  /** The client has canceled this request with a `resolve` operation, so the request is never executed. */
+  /** A `resolve` or a later write has canceled this request, so it is never executed. */
   | { readonly code: 'WRITE_CANCELED' }
+  /** A predecessor of this request has not been executed, or its response is already acknowledged. */
+  | { readonly code: 'OUT_OF_ORDER' }
   /** The session stores too many or too large responses. The client must acknowledge some and then retry. */
   | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };

@@ -9,7 +9,6 @@ export const increment = defineWrite({
   tag: 3,
   since: 3,
   priority: 'sheddable',
-  commutes: true,
   request: { key: 'key', by: 'int64', ttlMs: 'keyTtlMs' },
   /** `remainingMs` is missing if the key does not expire. */
   response: { value: 'int64', remainingMs: 'optionalCount' },

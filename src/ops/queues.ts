@@ -50,7 +50,6 @@ export const queuePush = defineWrite({
   tag: 25,
   since: 3,
   priority: 'sheddable',
-  commutes: true,
   request: {
     key: 'queue',
     value: 'value',

@@ -207,10 +207,6 @@ export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
   uses?(request: Args): readonly KeyAccess[];
   /** The operation deletes keys, such as those of a lease, so it may take long although it names none. */
   readonly deletesUnnamedKeys?: true;
-  /**
-   * The order of two such operations on one key does not matter, so the SDK may retry one after the other.
-   */
-  readonly commutes?: true;
 }
 
 export interface WriteSpec<Q, R, Args> extends OpSpec<Q, R, Args> {

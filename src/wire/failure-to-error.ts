@@ -93,6 +93,8 @@ export function errorFromFailure(failure: Failure): QuorateError {
       return new QuorateError('IMPORT_REJECTED', failure.reason, { details: { reason: failure.reason } });
     case 'WRITE_CANCELED':
       return new QuorateError('WRITE_CANCELED', 'the write was canceled');
+    case 'OUT_OF_ORDER':
+      return new QuorateError('OUT_OF_ORDER', 'an earlier write of the session must be executed first');
     case 'TOO_MANY_UNACKNOWLEDGED': {
       const message = `too many unacknowledged responses after sequence ${failure.acknowledgedThrough}`;
       return new QuorateError('TOO_MANY_UNACKNOWLEDGED', message);

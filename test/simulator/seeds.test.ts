@@ -58,6 +58,8 @@ const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'exp
 const MINORITY = jobs(2, 4, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] });
 /** Frozen and sleeping clients. */
 const PAUSES = jobs(2, 6, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] });
+/** Writes that are not awaited, through gaps and faults. */
+const ORDER = jobs(1, 6, { minutes: 0.5, load: 'light', kinds: ['write-order'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -188,6 +190,21 @@ test('clients pause beyond the session TTL with pending writes, and miss closes'
     'outages with paused clients',
     'unknown writes of paused clients',
     'not-applied writes of paused clients',
+  ];
+  expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+});
+
+test('writes that are not awaited meet every kind of gap and fault', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...ORDER)) tally.add(result);
+  const gaps = ['PERMISSION_DENIED', 'VALUE_TOO_LARGE', 'NO_SPACE', 'OVERLOADED', 'ABORTED', 'TIMEOUT'];
+  const expected = [
+    ...gaps.map((code) => `ordered writes that failed with ${code}`),
+    ...['crash', 'transfer', 'failed transfer', 'paused client'].map(
+      (fault) => `ordered writes during: ${fault}`,
+    ),
+    'ordered writes resolved as applied',
+    'ordered writes resolved as not-applied',
   ];
   expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
 });

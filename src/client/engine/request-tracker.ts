@@ -5,9 +5,10 @@
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import type { WriteScope } from '../../wire/operations/write-scope.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { SendQueues } from './queues/send-queues.ts';
-import { StaleRetryGuard } from './queues/stale-retry-guard.ts';
+import { markBeforeDeletion, predecessorsOf, WriteOrder } from './queues/write-order.ts';
 import { scheduleResends } from './resends.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import {
@@ -15,6 +16,7 @@ import {
   isRenewalRequest,
   isWrite,
   type RequestPayload,
+  writeSizeUpperBound,
 } from './rules/request-payload.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import {
@@ -30,6 +32,7 @@ import {
   assignSequence,
   decideRetry,
   hasFreeSequence,
+  hasLostPredecessor,
   needsSequenceNumber,
   releaseSequence,
   resumeUnknownWrite,
@@ -68,7 +71,7 @@ export class RequestTracker {
   readonly #ids = new RequestIdAllocator(ID_RANGES.requests);
   readonly #open = new PendingRequests();
   readonly #budget = new RetryBudget();
-  readonly #staleRetries = new StaleRetryGuard();
+  readonly #order = new WriteOrder();
   readonly waiting = new SendQueues(this.#open);
   readonly #connectCalls = new Set<PendingRequest>();
   /** Opens and renews the client's session; null if sessions are disabled. */
@@ -119,7 +122,7 @@ export class RequestTracker {
       typeof receiver === 'function' ||
       (bypassesOverloadCheck(payload)
         ? waiting.canAccept(payload)
-        : waiting.admits(timeoutMs, now, isDeadline));
+        : waiting.admits(payload.kind === 'read' ? 'read' : 'write', timeoutMs, now, isDeadline));
     if (!isAdmitted) {
       this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
       return id;
@@ -166,10 +169,11 @@ export class RequestTracker {
     if (action === 'final') {
       this.waiting.answered(request, now);
       this.#succeed(request, message);
+    } else if (action === 'reorder') {
+      this.#retryInOrder(request, link, now);
     } else {
       link.release(request);
-      this.#staleRetries.rejected(request);
-      if (action === 'renumber') releaseSequence(request);
+      if (action === 'renumber') this.#releaseSequence(request);
       this.waiting.delay(
         request,
         action === 'renumber' ? now : now + retryDelayMs(request.attempts, this.#random),
@@ -177,6 +181,16 @@ export class RequestTracker {
     }
     if (request.outcomeUnknown) this.#retryOldestWrite();
     return true;
+  }
+
+  /** Retries a write that has arrived before a predecessor, as soon as it can follow that write. */
+  #retryInOrder(write: PendingRequest, link: NodeConnection, now: Millis): void {
+    link.release(write);
+    this.#order.beginRound();
+    write.skipsBudget = true;
+    // Writes that avoid a node are spread over the others, and would overtake each other again.
+    write.avoid = null;
+    this.waiting.delay(write, now);
   }
 
   /**
@@ -192,6 +206,9 @@ export class RequestTracker {
     this.#open.get(failed.id)?.earlierLinks?.delete(link);
     const request = this.#open.inFlight(link, failed.id);
     if (request === undefined) return;
+    if (failed.code === 'OUT_OF_ORDER' && request.slot !== null) {
+      return this.#retryInOrder(request, link, now);
+    }
     const error = withoutStackTrace(() => errorFromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
     const isBehindDownload = !isWrite(request) && link.isDownloading(now);
@@ -201,20 +218,15 @@ export class RequestTracker {
     // maximum, or after progress.
     const isOver =
       error.code === 'TIMEOUT' && this.waiting.updateDeadline(request) - now < MIN_RESEND_DELAY_MS;
-    const mayRetry = this.#retry && safe && error.retryable && !isOver;
+    const mayRetry = this.#retry && safe && error.retryable && !isOver && !blocksDeletion(request, error);
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
     link.release(request);
-    if (error.outcome === 'not-applied') {
-      this.#staleRetries.rejected(request);
-    } else {
-      this.#markOutcomeUnknown(request);
-      this.#staleRetries.interrupted(request);
-    }
+    if (error.outcome !== 'not-applied') this.#markOutcomeUnknown(request);
     // If the write was certainly not applied, release its session sequence number; the retry gets a new one.
     // A session has a limited window of numbers. Holding one during a long retry delay could block later
     // writes, even the deletions that would free space on a full cluster.
-    if (!request.outcomeUnknown) releaseSequence(request);
+    if (!request.outcomeUnknown) this.#releaseSequence(request);
     request.bestError = failures.moreInformativeError(request.bestError, error);
     // Prefer another node for the retry, unless the leader is only busy. Another node would forward a write to
     // the leader, and its response to a read would share the same network.
@@ -249,10 +261,12 @@ export class RequestTracker {
    * Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads.
    */
   #markOutcomeUnknown(request: PendingRequest): void {
-    if (!isWrite(request)) return;
-    request.outcomeUnknown = true;
-    this.#staleRetries.markMaybeApplied(request, 'retrying');
-    this.#staleRetries.markUnknown(request);
+    if (isWrite(request)) request.outcomeUnknown = true;
+  }
+
+  #releaseSequence(request: PendingRequest): void {
+    releaseSequence(request);
+    this.waiting.unblock(request);
   }
 
   /**
@@ -359,23 +373,41 @@ export class RequestTracker {
     this.sessions?.advance(now, () => this.waiting.needsSession);
     if (routes.links.length === 0) return;
     if (this.#history.state === 'unverified') this.#startRollbackCheck(now);
-    for (const request of this.waiting.order.updateRoute(routes, this.#open)) {
-      this.#staleRetries.markUnknown(request);
-    }
-    for (const queue of this.waiting.queues(() => hasFreeSequence(this.sessions))) {
+    const canSend = (write: PendingRequest): boolean =>
+      hasFreeSequence(this.sessions) && routes.writeLink?.isFullOfWrites(write) !== true;
+    for (const queue of this.waiting.queues(canSend)) {
       for (const request of queue) {
-        if (this.waiting.isHeldBack(request)) continue;
         const link = chooseConnection(request, routes);
         if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;
-        if (request.isSuperseded) {
-          this.#fail(request, failures.staleRetryError(request));
-          continue;
-        }
-        if (this.#staleRetries.mustWait(request, this.#open)) continue;
-        this.waiting.remove(request);
-        const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
-        if (mayTry) this.#send(request, link, now);
-        else this.waiting.awaitToken(request);
+        this.#sendOrPostpone(request, link, now);
+      }
+    }
+  }
+
+  /** Takes a request from the front of its queue, and sends it unless it has to wait elsewhere. */
+  #sendOrPostpone(request: PendingRequest, link: NodeConnection, now: Millis): void {
+    const { payload } = request;
+    if (payload.kind === 'write' && request.position === null) this.#addToOrder(request, payload.scope);
+    const predecessors = predecessorsOf(request);
+    if (predecessors.some((each) => hasLostPredecessor(request, each))) {
+      this.#releaseSequence(request);
+      return this.waiting.requeue(request);
+    }
+    const session = (request.slot ?? this.sessions?.current)?.session ?? null;
+    const awaited = predecessors.find((each) => !this.#order.canFollow(each, session));
+    if (awaited !== undefined) return this.waiting.block(request, awaited);
+    this.waiting.remove(request);
+    const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
+    if (mayTry) this.#send(request, predecessors, link, now);
+    else this.waiting.awaitToken(request);
+  }
+
+  #addToOrder(write: PendingRequest, scope: WriteScope): void {
+    this.#order.add(write, scope);
+    for (const earlier of scope.onlyDeletes ? markBeforeDeletion(write) : []) {
+      const { phase, bestError } = earlier;
+      if (phase.at !== 'inFlight' && bestError !== null && blocksDeletion(earlier, bestError)) {
+        this.#fail(earlier, bestError);
       }
     }
   }
@@ -388,7 +420,12 @@ export class RequestTracker {
     });
   }
 
-  #send(request: PendingRequest, link: NodeConnection, now: Millis): void {
+  #send(
+    request: PendingRequest,
+    predecessors: readonly PendingRequest[],
+    link: NodeConnection,
+    now: Millis,
+  ): void {
     const { maxRequestBytes } = link.limits;
     if (request.bytes > maxRequestBytes) {
       return this.#fail(request, failures.requestTooLarge(request.bytes, maxRequestBytes));
@@ -400,7 +437,7 @@ export class RequestTracker {
     }
     request.attempts += 1;
     request.slot?.sent();
-    this.#staleRetries.sent(request);
+    this.#order.sent(request);
     request.skipsBudget = false;
     const leftMs = this.waiting.updateDeadline(request) - now;
     link.add(request, now);
@@ -412,8 +449,11 @@ export class RequestTracker {
       const earliestAt = isRenewalRequest(request.payload) ? now : link.arrivesBy(request);
       this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), earliestAt));
     }
-    this.waiting.order.sent(request);
-    this.#outbox.add(link.connection, toClientMessage(request, serverTimeoutMs(leftMs)), request.bytes);
+    this.waiting.unblock(request);
+    const message = toClientMessage(request, serverTimeoutMs(leftMs), predecessors);
+    // The session prefix can be much longer than the operation.
+    const bytes = message.type === 'write' ? writeSizeUpperBound(message.operation) : request.bytes;
+    this.#outbox.add(link.connection, message, bytes);
   }
 
   closeAll(failure: QuorateError | null): void {
@@ -458,9 +498,6 @@ export class RequestTracker {
   #succeed(request: PendingRequest, response: ResponseMessage): void {
     if (request.phase.at === 'settled') return;
     this.#remove(request);
-    if (response.type === 'writeResponse' && response.response.type !== 'failure') {
-      this.#staleRetries.markMaybeApplied(request, 'settled');
-    }
     if (request.attempts > 1) this.#budget.refund();
     if (response.type === 'writeResponse') settleSequence(request, response);
     this.#deliverResult(request, {
@@ -476,7 +513,6 @@ export class RequestTracker {
     const known = failures.withAmbiguousOutcome(request, error);
     if (request.phase.at === 'settled') return;
     this.#remove(request);
-    if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request, 'settled');
     const { id, receiver, node } = request;
     this.#deliverResult(request, {
       id,
@@ -498,8 +534,16 @@ export class RequestTracker {
     if (phase.at === 'inFlight') phase.link.release(request);
     else if (!this.#connectCalls.delete(request)) this.waiting.remove(request);
     request.phase = SETTLED;
-    this.waiting.order.unblock(request);
-    this.#staleRetries.settled(request);
+    this.#order.remove(request);
+    this.waiting.unblock(request);
     this.#open.delete(request);
   }
+}
+
+/**
+ * Whether a retry after this error would hold up a deletion. The write fails instead, because the store may
+ * stay full until that deletion has been applied.
+ */
+function blocksDeletion({ position }: PendingRequest, { code }: QuorateError): boolean {
+  return code === 'NO_SPACE' && position?.precedesDeletion === true;
 }

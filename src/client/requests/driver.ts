@@ -173,7 +173,7 @@ export class EngineDriver {
   }
 
   /**
-   * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request;
+   * Returns a promise rejected with OVERLOADED if the client's queue is too full for another write;
    * otherwise null. All calls that are rejected in one event-loop turn share the promise, because creating an
    * error for each is slow.
    *
@@ -181,7 +181,7 @@ export class EngineDriver {
    * that each call appears in the trace.
    */
   rejection(limits: TimeoutAndSignal): Promise<never> | null {
-    const isAdmitted = this.#engine.queues.admits(limits.timeoutMs, this.now(), isDeadline(limits));
+    const isAdmitted = this.#engine.queues.admits('write', limits.timeoutMs, this.now(), isDeadline(limits));
     if (isAdmitted || this.#platform.trace?.isOn() === true) return null;
     this.#rejection ??= handledRejection(queueFullError());
     return this.#rejection;

@@ -2,7 +2,6 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import {
   checkReadOptions,
   RESTARTS_ON_PROGRESS,
@@ -10,7 +9,7 @@ import {
   toTimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
-import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import { type RequestPayload, writePayload } from '../engine/rules/request-payload.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { CancellableCall, EngineDriver } from './driver.ts';
@@ -75,14 +74,10 @@ export class RequestSender {
     return this.#runRejectingOnThrow(options, (limits) => this.#write(operation, limits));
   }
 
-  /**
-   * Sends a read. `make` builds the query, and is not called if the client is overloaded and rejects the
-   * read.
-   */
+  /** Sends a read. `make` builds the query. If it throws, the returned promise rejects. */
   read(options: ReadOptions, make: () => AnyQuery): Promise<ResponseMessage> {
-    return this.#runRejectingOnThrow(
-      options,
-      (limits) => this.driver.rejection(limits) ?? this.driver.call(toReadPayload(options, make()), limits),
+    return this.#runRejectingOnThrow(options, (limits) =>
+      this.driver.call(toReadPayload(options, make()), limits),
     );
   }
 
@@ -102,7 +97,7 @@ export class RequestSender {
   }
 
   #write(operation: Operation, limits: TimeoutAndSignal): Promise<ResponseMessage> {
-    return this.driver.call({ kind: 'write', operation: encodeOperation(operation) }, limits);
+    return this.driver.call(writePayload(operation), limits);
   }
 
   /** Returns the store's current revision, by a linearizable read of `key`. */

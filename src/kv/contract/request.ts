@@ -1,6 +1,17 @@
 import type { Operation } from './operation-and-query-types.ts';
 import type { SenderIdentity } from './principal.ts';
 
+/**
+ * Orders a write after earlier writes of its session (WRITE-5). Each is given by its distance: this write's
+ * sequence number minus that of the earlier one.
+ */
+export interface RequestOrder {
+  /** The write is executed only if all of these have been. Otherwise it fails with OUT_OF_ORDER. */
+  readonly predecessors: readonly number[];
+  /** Writes for which the client no longer waits. Those that have not been executed yet never will be. */
+  readonly canceled: readonly number[];
+}
+
 /** A committed request from the log. */
 export interface CommittedRequest extends SenderIdentity {
   /** The id of the request's session; 0n for a request without a session. */
@@ -12,6 +23,7 @@ export interface CommittedRequest extends SenderIdentity {
    * sequence number. Always less than `sequence`; 0 acknowledges nothing.
    */
   readonly acknowledgedThrough: number;
+  readonly order?: RequestOrder | undefined;
   /**
    * The client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`).
    * @default 1

@@ -227,6 +227,7 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'SESSION_NOT_OWNED':
     case 'SEQUENCE_ACKNOWLEDGED':
     case 'WRITE_CANCELED':
+    case 'OUT_OF_ORDER':
     case 'TOO_MANY_UNACKNOWLEDGED':
     case 'UNAUTHENTICATED':
     case 'ACCESS_CHANGE_REJECTED':

@@ -26,9 +26,7 @@ interface DigestItem {
 
 export type HashedSession = SessionFields & DigestItem;
 
-/**
- * A response that a session stores. `response` is null if the request was canceled by a `resolve` operation.
- */
+/** A response that a session stores. `response` is null if the request was canceled. */
 export interface HashedResponse extends DigestItem {
   readonly session: bigint;
   readonly sequence: number;

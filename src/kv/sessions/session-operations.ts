@@ -1,4 +1,7 @@
-/** Executes the operations and queries of sessions, and makes requests in a session take effect once. */
+/**
+ * Executes the operations and queries of sessions, and makes the requests of a session take effect once and in
+ * order.
+ */
 import type { HandlerResult, OperationHandlers, SessionName } from '../../ops/index.ts';
 import { failureResponse } from '../contract/failure-response.ts';
 import type {
@@ -19,15 +22,15 @@ import { MAX_SESSION_TTL_MS, type SessionTable, type StoredSession } from './ses
 type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
 
 /**
- * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed
- * before, or a failure if the session rejects the request. If the request is new, returns the room for its
+ * Deduplicates and orders a request that belongs to a session. Returns the stored response if the request was
+ * executed before, or a failure if the session rejects the request. If the request is new, returns the room for its
  * response in bytes: it must then be executed, and its response stored.
  */
 export function admitToSession(
   state: SessionTableState,
   request: CommittedRequest,
 ): OperationResponse | number {
-  const { sequence } = request;
+  const { sequence, order } = request;
   const { sessions } = state.tables;
   const session = applyAcknowledgement(state, request);
   if ('code' in session) return failureResponse(state, session);
@@ -41,7 +44,22 @@ export function admitToSession(
   if (roomBytes === 0 || sessions.isFullFor(session, sequence)) {
     return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
+  if (order === undefined) return roomBytes;
+  if (!order.predecessors.every((distance) => wasExecuted(session, sequence - distance))) {
+    return failureResponse(state, { code: 'OUT_OF_ORDER' });
+  }
+  for (const distance of order.canceled) sessions.cancel(session.id, sequence - distance);
   return roomBytes;
+}
+
+/**
+ * Whether the session stores the final response to this write. An acknowledged number does not count, because
+ * a client also acknowledges the numbers of rejected writes, which it retries with new ones. It does the same
+ * after UNAUTHENTICATED, once it has logged in again.
+ */
+function wasExecuted({ responses }: StoredSession, sequence: number): boolean {
+  const response = responses.get(sequence)?.response ?? null;
+  return response !== null && (response.type !== 'failure' || response.failure.code !== 'UNAUTHENTICATED');
 }
 
 /**
@@ -171,13 +189,12 @@ function lookUpOrCancelRequest(
   }
   const stored = session.responses.get(sequence);
   if (stored === undefined) {
-    // The request was not applied, so cancel it by storing a null response. The session then rejects the
-    // request if it arrives later. The limit for one session is ignored here, because a null response is
-    // small and the client will soon acknowledge it.
+    // The request was not applied, so cancel it. The limit for one session is ignored here, because a
+    // cancellation is small and the client will soon acknowledge it.
     if (sessions.roomFor(session, sequence, state.weight) === 0) {
       return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }
-    sessions.storeResponse(id, sequence, null);
+    sessions.cancel(id, sequence);
   }
   const response = stored?.response ?? null;
   const resolution =

@@ -49,9 +49,7 @@ interface NewSession extends Pick<StoredSession, 'id' | 'number' | 'ttlMs' | 'de
   readonly principal: Principal;
 }
 
-/**
- * The stored outcome of a request. `response` is null if the request was canceled by a `resolve` operation.
- */
+/** The stored outcome of a request. `response` is null if the request was canceled. */
 export interface StoredResponse {
   readonly response: OperationResponse | null;
   readonly bytes: number;
@@ -234,6 +232,17 @@ export class SessionTable {
     row.responses.set(sequence, stored);
     this.#adjustByteUsage(row, bytes);
     this.#digest.addResponse(stored);
+  }
+
+  /**
+   * Stores a null response, so that the session rejects the request if it arrives later. Does nothing if the
+   * request has a response, or is acknowledged.
+   */
+  cancel(id: bigint, sequence: number): void {
+    const row = this.#find(id);
+    this.#meter.charge(COST_US.row);
+    if (row === undefined || sequence <= row.acknowledgedThrough) return;
+    if (row.responses.get(sequence) === undefined) this.storeResponse(id, sequence, null);
   }
 
   /** Returns at most `max` public session numbers greater than `after`, in ascending order. */

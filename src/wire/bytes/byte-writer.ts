@@ -65,7 +65,7 @@ export class ByteWriter {
   key(key: Bytes): void {
     this.length16(Math.min(key.length, LONG_KEY_MARKER));
     if (key.length >= LONG_KEY_MARKER) this.value(key);
-    else this.#append(key);
+    else this.append(key);
   }
 
   value(value: Bytes): void {
@@ -74,7 +74,7 @@ export class ByteWriter {
     this.byte(length >>> 16);
     this.byte(length >>> 8);
     this.byte(length);
-    this.#append(value);
+    this.append(value);
   }
 
   /** Writes what `write` writes as a value, without a copy. */
@@ -84,7 +84,7 @@ export class ByteWriter {
     this.#view().setUint32(at, this.#at - at - 4);
   }
 
-  #append(bytes: Bytes): void {
+  append(bytes: Bytes): void {
     const at = this.#reserveBytes(bytes.length);
     this.#bytes.set(bytes, at);
   }

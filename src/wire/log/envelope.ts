@@ -22,7 +22,7 @@ import type { CommittedRequest } from '../../kv/contract/request.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 import { readUtf8, writeAscii } from '../bytes/utf8.ts';
 import { isPrincipal } from '../names/principals.ts';
-import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
+import { decodePrefixedOperation } from '../operations/session-prefix.ts';
 
 export interface Envelope {
   readonly clusterTimeMs: number;
@@ -30,8 +30,8 @@ export interface Envelope {
 }
 
 /**
- * A request whose operation is still in the client's encoding. Those bytes may begin with the client's
- * acknowledgement of earlier responses (acknowledged-operation.ts).
+ * A request whose operation is still in the client's encoding. Those bytes may begin with a session prefix
+ * (session-prefix.ts).
  */
 export interface EncodedRequest {
   readonly session: bigint;
@@ -168,14 +168,15 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     const operationAt = at + REQUEST_HEADER_BYTES;
     const end = operationAt + view.getUint32(at + 20);
     if (end > data.length) throw new Error(`batched request ${ordinal} is truncated`);
-    const decoded = decodeOperationWithAck(data, NO_SIZE_LIMITS, operationAt, end);
+    const decoded = decodePrefixedOperation(data, NO_SIZE_LIMITS, operationAt, end);
     if (!decoded.ok) throw new Error(`batched request ${ordinal}: ${decoded.message}`);
-    const { ackDistance, operation } = decoded.value;
+    const { ackDistance, order, operation } = decoded.value;
     const sequence = readUint53OrThrow(view, at + 8);
     requests.push({
       session: view.getBigInt64(at),
       sequence,
       acknowledgedThrough: ackDistance === null ? 0 : Math.max(0, sequence - ackDistance),
+      order,
       principal: sender.principal,
       weight: sender.weight,
       credential: sender.credential,

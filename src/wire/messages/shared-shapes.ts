@@ -290,6 +290,7 @@ const failure = taggedUnionShape<'code', Failure>('code', {
   SEQUENCE_ACKNOWLEDGED: { tag: 9, fields: { acknowledgedThrough: count } },
   WRITE_CANCELED: { tag: 10, fields: {} },
   TOO_MANY_UNACKNOWLEDGED: { tag: 11, fields: { acknowledgedThrough: count } },
+  OUT_OF_ORDER: { tag: 28, fields: {} },
   LEASE_EXISTS: { tag: 13, fields: { lease: int64 } },
   TOO_MANY_LEASES: { tag: 14, fields: quota },
   TOO_MANY_FENCES: { tag: 17, fields: quota },

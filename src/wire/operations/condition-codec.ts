@@ -4,13 +4,11 @@
 import type { Condition } from '../../kv/contract/operation-and-query-types.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
-import { UINT53_BYTES } from '../bytes/uint53.ts';
 
 const CONDITION = { absent: 1, present: 2, revision: 3, version: 4 } as const satisfies Record<
   Condition['type'],
   number
 >;
-export const CONDITION_BYTES = 1 + UINT53_BYTES;
 export const MAX_CONDITIONS = 8;
 
 export function writeCondition(writer: ByteWriter, condition: Condition): void {

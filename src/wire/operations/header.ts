@@ -5,16 +5,16 @@
  */
 import { OPS, type OpName, SPECS } from '../../ops/index.ts';
 import type { OpSpec } from '../../ops/spec.ts';
-import { ByteReader } from '../bytes/byte-reader.ts';
-import { CONDITION_BYTES } from './condition-codec.ts';
 
 export const OPERATION_FORMAT = 1;
 export const HEADER_BYTES = 4;
 export const FLAGS_OFFSET = 2;
 
-/** The first byte and the size of the prefix that acknowledges responses (acknowledged-operation.ts). */
-export const ACKNOWLEDGED_FORMAT = 2;
+/** The first byte and the fixed size of each part of the session prefix (session-prefix.ts). */
+export const ACKNOWLEDGEMENT_FORMAT = 2;
 export const ACKNOWLEDGEMENT_BYTES = 3;
+export const ORDER_FORMAT = 3;
+export const ORDER_HEADER_BYTES = 5;
 
 export const FLAG_PREVIOUS = 1;
 export const FLAG_RANGE = 2;
@@ -66,17 +66,13 @@ export function isBlindPut(bytes: Uint8Array): boolean {
   );
 }
 
-/**
- * Returns the key of a write to a single key, or null for other operations. The key is the first field of a
- * write.
- */
-export function peekKey(bytes: Uint8Array): Uint8Array | null {
-  if (!('touches' in (peekOperationSpec(bytes) ?? {})) || peekOperationFlag(bytes, FLAG_RANGE)) return null;
-  const body = headerOffset(bytes) + HEADER_BYTES;
-  const at = body + (bytes[body - 1] ?? 0) * CONDITION_BYTES;
-  return at > bytes.length ? null : new ByteReader(bytes, at).key();
+/** Returns where the header begins, after the session prefix at `from`. It may be beyond truncated bytes. */
+export function headerOffset(bytes: Uint8Array, from = 0): number {
+  const at = bytes[from] === ACKNOWLEDGEMENT_FORMAT ? from + ACKNOWLEDGEMENT_BYTES : from;
+  if (bytes[at] !== ORDER_FORMAT) return at;
+  return at + ORDER_HEADER_BYTES + 2 * (readUint16(bytes, at + 1) + readUint16(bytes, at + 3));
 }
 
-function headerOffset(bytes: Uint8Array): number {
-  return bytes[0] === ACKNOWLEDGED_FORMAT ? ACKNOWLEDGEMENT_BYTES : 0;
+export function readUint16(bytes: Uint8Array, at: number): number {
+  return 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);
 }

@@ -7,8 +7,7 @@
  *
  * A write of the `normal` priority, such as a delete, is processed before other clients' waiting puts. It
  * keeps its place in the queue if it deletes many keys, or if the same follower forwarded both it and those
- * puts. The writes of one client always stay in order: a put followed by a delete of the same key must leave
- * the key deleted.
+ * puts. It does not overtake the writes of its own connection, which may be its predecessors.
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { peekOperationSpec } from './header.ts';

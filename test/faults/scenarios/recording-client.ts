@@ -3,13 +3,12 @@
  * continues under another name, because that operation may still take effect.
  */
 
-import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import { resolvePayload, writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
 import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { isMetadata } from '../../../src/ops/queries.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../../support/faults/faultable-cluster.ts';
 import { nodePlatform } from '../../support/node-platform.ts';
 import type { RecordedRequest, RecordedResponse, Recorder } from './recorder.ts';
@@ -75,8 +74,8 @@ export class RecordingClient {
     const limits = { timeoutMs: this.#options.timeoutMs, signal: undefined };
     try {
       if (asked.type === 'write') {
-        const operation = encodeOperation(asked.operation);
-        return heardFrom(await this.#driver.call({ kind: 'write', operation }, limits));
+        const write = writePayload(asked.operation);
+        return heardFrom(await this.#driver.call(write, limits));
       }
       const { level, minRevision, query } = asked;
       return heardFrom(await this.#driver.call({ kind: 'read', level, minRevision, query }, limits));

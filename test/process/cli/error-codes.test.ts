@@ -57,6 +57,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   NO_QUORUM: 'test/faults/minority.test.ts',
   NO_SPACE: 'test/process/node/disk-space.test.ts',
   IO_FAILED: 'test/process/node/exit-output.test.ts',
+  OUT_OF_ORDER: 'test/unit/kv/session-order.test.ts',
   SESSION_NOT_OWNED: 'test/unit/kv/session-owners.test.ts',
   SHUTTING_DOWN: 'test/unit/client/websocket.test.ts',
   TOO_MANY_FENCES: 'test/unit/kv/principal-quotas.test.ts',

@@ -1,9 +1,8 @@
 import { Engine, type EngineOutput } from '../../../src/client/engine/engine.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import { type RequestPayload, writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import type { Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
 import { EventQueue } from '../raft/event-queue.ts';
 import { Random } from '../raft/random.ts';
 import { StoreCluster, type StoreNode } from './store-cluster.ts';
@@ -30,14 +29,6 @@ interface Known {
   readonly key: string;
   readonly deadline: number;
   settlement: RequestResult | null;
-  /**
-   * When a node last reported that the request had no effect. Requests that were already sent at that time
-   * may overtake it.
-   */
-  rejectedAt: number;
-  /** Whether the write waits for room in the session and lets others pass. */
-  lenient: boolean;
-  sentAt: number;
   appliedAt: number;
 }
 
@@ -58,12 +49,10 @@ export class OrderedRun {
   constructor(seed: number) {
     const random = new Random(seed);
     this.#cluster = new StoreCluster(this.#time, random, (connection, message) => {
-      this.#hear(message);
       this.#engine.received(connection, [message], this.#time.now);
       this.#drain();
     });
     this.#cluster.applied = (operation) => this.#take(operation);
-    this.#cluster.answered = (message) => this.#hear(message);
     this.#cluster.roundTripMs = random.pick([1, 10, 80]);
     const seeds = ['a:1', 'b:1', 'c:1'];
     const options = {
@@ -127,23 +116,15 @@ export class OrderedRun {
   }
 
   #checkOrder(ids: readonly number[]): void {
-    for (const [at, later] of ids.entries()) {
-      for (const earlier of ids.slice(at + 1)) {
-        if (earlier > later) continue;
-        const one = this.#knownAs(earlier);
-        const two = this.#knownAs(later);
-        const mayPass = one.lenient || two.sentAt <= one.rejectedAt;
-        must(mayPass, `write ${later} to ${one.key} took effect before ${earlier}`);
-      }
-    }
+    const inCallOrder = ids.toSorted((a, b) => a - b);
+    must(ids.join() === inCallOrder.join(), `writes to one key took effect in the order ${ids.join()}`);
   }
 
   #write({ key, timeoutMs, bytes }: Extract<Event, { type: 'write' }>): void {
     const name = `key ${key}`;
     const id = this.#engine.submit(putOf(name, this.#ids.length, bytes), timeoutMs, this.#time.now);
     const deadline = this.#time.now + timeoutMs;
-    const never = { settlement: null, rejectedAt: -1, lenient: false, sentAt: Infinity, appliedAt: -1 };
-    this.#known.set(id, { key: name, deadline, ...never });
+    this.#known.set(id, { key: name, deadline, settlement: null, appliedAt: -1 });
     this.#ids.push(id);
   }
 
@@ -158,34 +139,17 @@ export class OrderedRun {
     this.applied += 1;
   }
 
-  #hear(message: ServerMessage): void {
-    if (message.type !== 'failed' && message.type !== 'writeResponse') return;
-    const known = this.#known.get(message.id);
-    if (known === undefined) return;
-    if (message.type === 'failed') {
-      known.rejectedAt = this.#time.now;
-      known.lenient ||= message.code === 'NO_SPACE';
-    } else if (message.response.type === 'failure') {
-      known.rejectedAt = this.#time.now;
-      known.lenient ||= message.response.failure.code === 'TOO_MANY_UNACKNOWLEDGED';
-    }
-  }
-
   #drain(): void {
     const output = this.#engine.drain(this.#time.now);
     must(output.wakeAt > this.#time.now, `drained at ${this.#time.now}, again at ${output.wakeAt}`);
     for (const settlement of output.settled) this.#settle(settlement);
     for (const { connection, messages } of output.frames) {
-      for (const message of messages) {
-        const known = message.type === 'write' ? this.#known.get(message.id) : undefined;
-        if (known !== undefined) known.sentAt = Math.min(known.sentAt, this.#time.now);
-      }
       const node = this.#cluster.nodes.find((each) => each.connection === connection);
       if (node !== undefined) this.#cluster.send(node, messages);
     }
     for (const connection of output.closes) {
       const node = this.#cluster.nodes.find((each) => each.connection === connection);
-      if (node !== undefined) this.#hangUp(node);
+      if (node !== undefined) node.connection = null;
     }
     this.#dial(output);
     this.#wakeAt(output.wakeAt);
@@ -215,15 +179,9 @@ export class OrderedRun {
   #cut(node: StoreNode): void {
     const { connection } = node;
     if (connection === null) return;
-    this.#hangUp(node);
+    node.connection = null;
     this.#engine.lost(connection, new QuorateError('UNAVAILABLE', 'cut'), this.#time.now);
     this.#drain();
-  }
-
-  /** The engine only learns now that requests were rejected without a response. */
-  #hangUp(node: StoreNode): void {
-    node.connection = null;
-    for (const known of this.#known.values()) if (known.rejectedAt !== -1) known.rejectedAt = this.#time.now;
   }
 
   #node(index: number): StoreNode {
@@ -259,7 +217,7 @@ export class OrderedRun {
 function putOf(key: string, index: number, bytes: number): RequestPayload {
   const value = Buffer.from(`${index} ${'.'.repeat(bytes)}`);
   const put = { type: 'put', key: Buffer.from(key), value, conditions: [], returnPrevious: true } as const;
-  return { kind: 'write', operation: encodeOperation(put) };
+  return writePayload(put);
 }
 
 function must(holds: boolean, invariant: string): asserts holds {

@@ -17,7 +17,7 @@ export type Event =
   | { readonly type: 'abort'; readonly request: number };
 
 const WORKS: readonly RequestPayload[] = [
-  { kind: 'write', operation: new Uint8Array(8) },
+  { kind: 'write', operation: new Uint8Array(8), scope: { parts: [], onlyDeletes: false } },
   { kind: 'read', level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [Uint8Array.of(1)] } },
   { kind: 'read', level: 'local', minRevision: 0, query: { type: 'get', keys: [Uint8Array.of(1)] } },
 ];

@@ -11,7 +11,7 @@ import type {
 } from '../../../src/wire/messages/client-protocol.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
@@ -68,8 +68,6 @@ export class StoreCluster {
   roundTripMs = 2;
   /** Each write that took effect, in order. */
   applied: (operation: Operation) => void = () => {};
-  /** Called with each result, even if the client never receives it. */
-  answered: (message: ServerMessage) => void = () => {};
 
   constructor(time: EventQueue, random: Random, hear: (connection: number, message: ServerMessage) => void) {
     this.#time = time;
@@ -194,7 +192,6 @@ export class StoreCluster {
       }
       case 'write':
         return this.#take(node, message, (response) => {
-          this.answered(response);
           this.#awake(node, () => this.#say(node, response));
         });
       case 'cancel':
@@ -248,7 +245,7 @@ export class StoreCluster {
     const [response] = this.#machine.apply(this.#machine.appliedIndex + 1, 0, requests);
     if (response === undefined) throw new Error('one request, one response');
     if (this.#machine.revision > before) {
-      const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
+      const decoded = decodePrefixedOperation(operation, DEFAULT_LIMITS);
       if (decoded.ok) this.applied(decoded.value.operation);
     }
     return response;

@@ -2,6 +2,7 @@
  * One run with changing rules. An operator switches the rules on and off, grants and revokes permissions, and
  * replaces tokens. Meanwhile nodes crash, sleep and are cut off, and one loses its directory and joins again.
  */
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
@@ -9,7 +10,6 @@ import { ROOT } from '../../../src/kv/access/rules.ts';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
@@ -19,7 +19,7 @@ import { ACCESS_TEST_KEYS, AccessInvariants } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
 /** Without TLS, the rules need an administrator with a password. No password has this hash. */
-const ROOT_HASH = `scrypt1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
+export const ROOT_HASH = `scrypt1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 const FAULTS = 4;
 /** How long after a fault a node may still follow a deposed leader. */
 const SETTLE_MS = 3_000;
@@ -118,7 +118,7 @@ export class AccessRun extends OperatorScenario implements AccessClientDeps {
   }
 
   async #write(operation: Operation): Promise<void> {
-    await this.operator.sendUnrecorded({ kind: 'write', operation: encodeOperation(operation) });
+    await this.operator.sendUnrecorded(writePayload(operation));
   }
 
   protected override check(seen: Observation): void {

@@ -4,14 +4,16 @@
  * reports the outcome.
  */
 
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
-import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import {
+  type RequestPayload,
+  resolvePayload,
+  writePayload,
+} from '../../../src/client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
 
@@ -77,8 +79,8 @@ export class CountingClient {
   }
 
   async #increment(): Promise<IncrementOutcome> {
-    const operation = encodeOperation({ type: 'increment', key: COUNTER_KEY, by: 1n });
-    const response = await this.#request({ kind: 'write', operation }, this.#draws.pick(TIMEOUTS_MS));
+    const write = writePayload({ type: 'increment', key: COUNTER_KEY, by: 1n });
+    const response = await this.#request(write, this.#draws.pick(TIMEOUTS_MS));
     if (!QuorateError.is(response)) return this.#outcomeOf(responseIn(response));
     if (response.outcome !== 'unknown') return { type: 'not done' };
     const name = response.details.operation;

@@ -3,11 +3,11 @@
  * is interrupted, gives up and begins again. Meanwhile nodes crash, sleep and are cut off, and one loses its
  * directory.
  */
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { ImportWriter } from '../../../src/migration/import-writer.ts';
 import type { ImportOperation } from '../../../src/ops/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import { withLease, withoutLease } from '../model/leases.ts';
 import {
@@ -132,10 +132,7 @@ export class ImportRun extends OperatorScenario {
   async #send(operation: ImportOperation): Promise<void> {
     for (;;) {
       this.#sentCount += 1;
-      const reply = await this.operator.sendUnrecorded({
-        kind: 'write',
-        operation: encodeOperation(operation),
-      });
+      const reply = await this.operator.sendUnrecorded(writePayload(operation));
       if (reply?.type === 'writeResponse' && reply.response.type === 'failure') {
         throw errorFromFailure(reply.response.failure);
       }

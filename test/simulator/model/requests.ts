@@ -1,5 +1,6 @@
 /**
- * Applies a request of the log to the reference model. A request with a session takes effect at most once.
+ * Applies a request of the log to the reference model. A request with a session takes effect at most once,
+ * and only after its predecessors.
  */
 import type { Failure, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
@@ -45,8 +46,20 @@ export function stepRequest(
   ) {
     return rejectRequest(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
+  const { predecessors = [], canceled = [] } = request.order ?? {};
+  if (predecessors.some((distance) => !storedResponse(session, sequence - distance))) {
+    return rejectRequest(state, { code: 'OUT_OF_ORDER' });
+  }
   const { state: after, response } = stepWithinLimits(state, operation, context);
-  return { state: withResponse(after, session, sequence, response), response, isExecuted: true };
+  const remaining = canceled.reduce((each, distance) => cancel(each, sequence - distance), session);
+  return { state: withResponse(after, remaining, sequence, response), response, isExecuted: true };
+}
+
+function cancel(session: ModelSession, sequence: number): ModelSession {
+  if (sequence <= session.acknowledgedThrough || storedResponse(session, sequence) !== undefined) {
+    return session;
+  }
+  return { ...session, responses: [...session.responses, { sequence, response: null }] };
 }
 
 function stepWithinLimits(state: ModelState, operation: Operation, context: StepContext): StepOutcome {

@@ -122,9 +122,7 @@ function isAddressPrincipal(principal: Principal): boolean {
   return principal.startsWith('address:');
 }
 
-/**
- * Returns the response to the request; null if `resolve` has cancelled it, undefined if the request is new.
- */
+/** Returns the response to the request; null if it was canceled, undefined if the request is new. */
 export function storedResponse(
   session: ModelSession,
   sequence: number,

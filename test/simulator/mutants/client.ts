@@ -78,9 +78,9 @@ export const CLIENT: readonly Mutant[] = [
     effect:
       'A write that is rejected because of overload is reported as not applied, although an earlier attempt may have been applied. The caller repeats it, and it takes effect twice.',
     file: 'src/client/engine/request-tracker.ts',
-    find: 'if (!request.outcomeUnknown) releaseSequence(request);',
+    find: 'if (!request.outcomeUnknown) this.#releaseSequence(request);',
     replace: `if (error.code === 'OVERLOADED') request.outcomeUnknown = false;
-    if (!request.outcomeUnknown) releaseSequence(request);`,
+    if (!request.outcomeUnknown) this.#releaseSequence(request);`,
     detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
@@ -154,8 +154,30 @@ export const CLIENT: readonly Mutant[] = [
       const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);`,
     detector: {
       simulator: { load: 'light', kinds: ['paused-clients'] },
-      invariant: 'a write of a paused client is applied at most once',
+      invariant: 'a write is applied at most once',
       firstSeed: 4,
+    },
+  },
+  {
+    name: 'client-order-ignores-ranges',
+    effect: 'A write to a key does not follow an earlier range deletion, which then removes the new value.',
+    file: 'src/client/engine/queues/write-order.ts',
+    find: 'addOverlapping(part, this.#newestOfRanges, follows);',
+    replace: '',
+    detector: {
+      simulator: { load: 'light', kinds: ['write-order'] },
+      invariant: 'writes that share a key or lease take effect in call order',
+    },
+  },
+  {
+    name: 'client-order-ends-at-failed-write',
+    effect: 'When a write fails, the writes behind it no longer follow the writes before it.',
+    file: 'src/client/engine/queues/write-order.ts',
+    find: 'place.before = firstPending(place.before);',
+    replace: 'place.before = null;',
+    detector: {
+      simulator: { load: 'light', kinds: ['write-order'] },
+      invariant: 'writes that share a key or lease take effect in call order',
     },
   },
   {
@@ -163,7 +185,7 @@ export const CLIENT: readonly Mutant[] = [
     effect:
       'A write without a response is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',
     file: 'src/client/engine/state/request-errors.ts',
-    find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
+    find: "return isWrite(request) && (hasUnknownAttempt(request) || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
     detector: { firstSeed: 4, simulator: { snapshots: 'never', load: 'light' } },
   },

@@ -447,6 +447,29 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     detector: { test: 'test/unit/kv/new-cluster.test.ts' },
   },
   {
+    name: 'kv-session-ignores-predecessors',
+    effect:
+      'A write is executed although an earlier write to its key was rejected. The retry of that write then undoes it.',
+    file: 'src/kv/sessions/session-operations.ts',
+    find: "return failureResponse(state, { code: 'OUT_OF_ORDER' });",
+    replace: '',
+    detector: {
+      simulator: { load: 'light', kinds: ['write-order'] },
+      invariant: 'writes that share a key or lease take effect in call order',
+    },
+  },
+  {
+    name: 'kv-session-ignores-cancellations',
+    effect: 'A write that has timed out or was aborted still takes effect after a later write.',
+    file: 'src/kv/sessions/session-operations.ts',
+    find: 'sessions.cancel(session.id, sequence - distance);',
+    replace: 'void distance;',
+    detector: {
+      simulator: { load: 'light', kinds: ['write-order'] },
+      invariant: 'a failed write never takes effect after a later one',
+    },
+  },
+  {
     name: 'kv-session-acknowledged-by-others',
     effect:
       "A write of another principal in a session is rejected, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
@@ -514,7 +537,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
     file: 'src/kv/sessions/session-operations.ts',
-    find: 'sessions.storeResponse(id, sequence, null);',
+    find: 'sessions.cancel(id, sequence);',
     replace: '',
     detector: { test: 'test/unit/kv/sessions.test.ts' },
   },

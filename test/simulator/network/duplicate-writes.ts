@@ -9,7 +9,7 @@ import {
   decodeServerFrame,
   encodeClientMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { ClientMessage, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
 import type { SimulatedSocket } from './simulated-socket.ts';
 
 type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
@@ -48,7 +48,13 @@ export class WriteDuplicator {
       const write = message.type === 'writeResponse' ? open.get(message.id) : undefined;
       if (write === undefined) return [];
       open.delete(write.id);
+      if (message.type === 'writeResponse' && isOutOfOrder(message.response)) return [];
       return [encodeClientMessages([{ ...write, id: write.id + DUPLICATE_ID_OFFSET }])];
     });
   }
+}
+
+/** Such a response proves to the SDK that its only attempt has failed, which a duplicate would make untrue. */
+function isOutOfOrder(response: OperationResponse): boolean {
+  return response.type === 'failure' && response.failure.code === 'OUT_OF_ORDER';
 }

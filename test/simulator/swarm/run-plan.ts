@@ -2,7 +2,8 @@
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
-import { PauseRun } from './pauses/pause-run.ts';
+import { OrderRun } from './order/order-run.ts';
+import { PauseRun } from './order/pause-run.ts';
 import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
@@ -25,6 +26,7 @@ const SCENARIOS = [
   ['expensive requests', ExpensiveRun],
   ['faulty minority', MinorityRun],
   ['paused clients', PauseRun],
+  ['write order', OrderRun],
 ] as const;
 
 /**

@@ -8,6 +8,7 @@
  *
  * The client records its writes, so that the checkers know which keys must exist.
  */
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../src/ops/queries.ts';
@@ -197,8 +198,8 @@ export class LeaseHolder {
    * lease.
    */
   async #revoke({ id }: HeldLease): Promise<boolean> {
-    const operation = encodeOperation({ type: 'leaseRevoke', id });
-    const response = await this.#runtime.sendUnrecorded({ kind: 'write', operation });
+    const write = writePayload({ type: 'leaseRevoke', id });
+    const response = await this.#runtime.sendUnrecorded(write);
     if (response?.type !== 'writeResponse') return false;
     // This read is recorded in the history, so the linearizability checkers verify that the keys were
     // deleted.

@@ -11,6 +11,7 @@
  * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every
  * response.
  */
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type {
   Fence,
@@ -172,8 +173,8 @@ export class LockHolder {
       await this.#write({ type: 'delete', target, conditions: [], returnPrevious: false });
     }
     if (done === 1) {
-      const operation = encodeOperation({ type: 'leaseRevoke', id: entry.lease });
-      await this.#runtime.sendUnrecorded({ kind: 'write', operation });
+      const write = writePayload({ type: 'leaseRevoke', id: entry.lease });
+      await this.#runtime.sendUnrecorded(write);
     }
   }
 

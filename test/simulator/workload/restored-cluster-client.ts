@@ -3,6 +3,7 @@
  * and keys end, and keeps writing and granting leases. invariants/histories/restored-clusters.ts checks the
  * responses.
  */
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type {
@@ -14,7 +15,6 @@ import type {
   Revision,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/index.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { RestoreInvariants } from '../invariants/histories/restored-clusters.ts';
 import { EXPIRING_KEYS } from './expiring-key-writer.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
@@ -131,7 +131,7 @@ export class RestoredClusterClient {
   }
 
   #write(operation: Operation): Promise<ResponseMessage | null> {
-    return this.#runtime.sendUnrecorded({ kind: 'write', operation: encodeOperation(operation) });
+    return this.#runtime.sendUnrecorded(writePayload(operation));
   }
 
   #read(query: AnyQuery): Promise<ResponseMessage | null> {

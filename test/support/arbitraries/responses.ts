@@ -55,6 +55,7 @@ const failure: Arbitrary<Failure> = fc.oneof(
   fc.record({ code: fc.constant('IMPORT_REJECTED' as const), reason: name }),
   fc.constant<SessionFailure>({ code: 'SESSION_EXPIRED' }),
   fc.constant<SessionFailure>({ code: 'WRITE_CANCELED' }),
+  fc.constant<SessionFailure>({ code: 'OUT_OF_ORDER' }),
   fc.record({
     code: fc.constantFrom('SEQUENCE_ACKNOWLEDGED' as const, 'TOO_MANY_UNACKNOWLEDGED' as const),
     acknowledgedThrough: count,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { connect, type Db, json } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { Operation, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { getResponse, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -18,7 +18,7 @@ async function nodeReplying(response: OperationResponse): Promise<ScriptedNode> 
 
 function operationOf(message: WriteMessage | undefined): Operation {
   if (message === undefined) throw new Error('nothing was written');
-  const decoded = decodeOperationWithAck(message.operation, LIMITS);
+  const decoded = decodePrefixedOperation(message.operation, LIMITS);
   if (!decoded.ok) throw new Error(decoded.message);
   return decoded.value.operation;
 }

@@ -17,23 +17,18 @@ export interface EngineFixtureOptions extends Partial<EngineOptions> {
   readonly random?: () => number;
 }
 
+/** Returns a write of these bytes that names no key, so that it waits for no other write. */
+export function unorderedWrite(operation: Uint8Array): RequestPayload {
+  return { kind: 'write', operation, scope: { parts: [], onlyDeletes: false } };
+}
+
 /** The engine only uses the kind of an operation, so its content does not matter. */
-export const WRITE: RequestPayload = {
-  kind: 'write',
-  operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 0, 0, 0, 0, 0),
-};
-export const WRITE_OF_B: RequestPayload = {
-  kind: 'write',
-  operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 1, 98, 0, 0, 0, 0),
-};
+export const WRITE = unorderedWrite(Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 0, 0, 0, 0, 0));
 /** A value of a million bytes. `MAX_LARGE_WRITES` puts of it fill the queue of a client. */
 export const LARGE_VALUE: Uint8Array = new Uint8Array(1_000_000);
-export const LARGE_WRITE: RequestPayload = {
-  kind: 'write',
-  operation: Buffer.concat([Uint8Array.of(1, OPS.put.tag), LARGE_VALUE]),
-};
+export const LARGE_WRITE = unorderedWrite(Buffer.concat([Uint8Array.of(1, OPS.put.tag), LARGE_VALUE]));
 export const MAX_LARGE_WRITES = 269;
-export const DELETE: RequestPayload = { kind: 'write', operation: Uint8Array.of(1, OPS.delete.tag) };
+export const DELETE = unorderedWrite(Uint8Array.of(1, OPS.delete.tag));
 export const RENEWAL: RequestPayload = { kind: 'repeat', operation: Uint8Array.of(1, OPS.leaseRenew.tag) };
 export const READ: RequestPayload = readAt('linearizable');
 export const LOCAL_READ: RequestPayload = readAt('local');

@@ -1,12 +1,11 @@
 /** The engine against a state machine whose sessions admit only their oldest unacknowledged request. */
 import { expect, test } from 'vitest';
 
-import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import { resolvePayload, writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture } from './engine-fixture.ts';
 
 const NEVER = { response: { response: { resolution: { type: 'never' } } } };
@@ -23,8 +22,8 @@ class FullShare {
 
   write(count: number, timeoutMs = 5_000): number[] {
     return Array.from({ length: count }, (_, key) => {
-      const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(key), by: 1n });
-      return this.fixture.submit({ kind: 'write', operation }, timeoutMs);
+      const write = writePayload({ type: 'increment', key: Uint8Array.of(key), by: 1n });
+      return this.fixture.submit(write, timeoutMs);
     });
   }
 

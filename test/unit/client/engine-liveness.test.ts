@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 
+import { type RequestPayload, writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import {
   DISCOVERY_DELAY_MS,
   SEED_TIMEOUT_MS,
@@ -8,7 +9,6 @@ import {
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineFixture, newLeader, READ, readResponse, WRITE } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
 
@@ -54,7 +54,7 @@ test('a large write that is still being sent is not sent to a second node, which
   const fixture = EngineFixture.threeNodes({ sessions: true });
   const value = new Uint8Array(1_000_000);
   const put = { type: 'put', key: Uint8Array.of(1), value, conditions: [], returnPrevious: false } as const;
-  const id = fixture.submit({ kind: 'write', operation: encodeOperation(put) });
+  const id = fixture.submit(writePayload(put));
   const response = { type: 'sessionOpen', revision: 1, session: 9n } as const;
   fixture.receive('a:1', { type: 'writeResponse', id: id + 1, term: 1, response });
   expect(fixture.sentTo('a:1')).toContain(`write ${id}`);
@@ -74,7 +74,7 @@ function uploading(...values: readonly number[]): {
   const terms = { conditions: [], returnPrevious: false };
   const ids = values.map((bytes, at) => {
     const put = { type: 'put', key: Uint8Array.of(at), value: new Uint8Array(bytes), ...terms } as const;
-    return fixture.engine.submit({ kind: 'write', operation: encodeOperation(put) }, 60_000, fixture.now);
+    return fixture.engine.submit(writePayload(put), 60_000, fixture.now);
   });
   fixture.drain();
   fixture.now += 1;
@@ -120,7 +120,7 @@ test('on a fast line, a node that hangs during an upload is detected as fast as 
   fixture.receive('a:1', ...ids.map((id) => putResponse(id)));
   const value = new Uint8Array(1_000_000);
   const put = { type: 'put', key: Uint8Array.of(1), value, conditions: [], returnPrevious: false } as const;
-  fixture.submit({ kind: 'write', operation: encodeOperation(put) });
+  fixture.submit(writePayload(put));
   fixture.advanceWithPongs(1_100, OTHERS);
   expect([...fixture.sentTo('b:1'), ...fixture.sentTo('c:1')]).toHaveLength(1);
 });
@@ -427,9 +427,9 @@ test('if a starting node rejects a connection with retryAfterMs, the client reco
   expect(fixture.dials).toHaveLength(2);
 });
 
-function putOf(value: number): Uint8Array {
+function putOf(value: number): RequestPayload {
   const terms = { conditions: [], returnPrevious: false } as const;
-  return encodeOperation({ type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(value), ...terms });
+  return writePayload({ type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(value), ...terms });
 }
 
 /** Returns the session numbers of the writes. */
@@ -443,9 +443,9 @@ describe('a leader that has been replaced', () => {
   const session = { type: 'sessionOpen', revision: 1, session: 9n } as const;
   test('loses its open requests to the new leader if it is unresponsive, and writes keep their sequence numbers and order', () => {
     const fixture = EngineFixture.threeNodes({ sessions: true });
-    const first = fixture.submit({ kind: 'write', operation: putOf(1) });
+    const first = fixture.submit(putOf(1));
     fixture.receive('a:1', { type: 'writeResponse', id: first + 1, term: 1, response: session });
-    const second = fixture.submit({ kind: 'write', operation: putOf(2) });
+    const second = fixture.submit(putOf(2));
     const read = fixture.submit(READ);
     const before = fixture
       .framesTo('a:1')

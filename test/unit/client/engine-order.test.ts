@@ -1,189 +1,287 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 
-import { KeyWriteOrder } from '../../../src/client/engine/queues/key-write-order.ts';
-import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import { WriteOrder } from '../../../src/client/engine/queues/write-order.ts';
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { Failure, Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { EngineFixture, newLeader } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
 
-const ALL = ['a:1', 'b:1', 'c:1'] as const;
+const PLAIN = { conditions: [], returnPrevious: false } as const;
 
-function put(key: string, value: string): RequestPayload {
-  const keyBytes = Buffer.from(key);
-  const valueBytes = Buffer.from(value);
-  const plain = { conditions: [], returnPrevious: false };
+function put(key: string) {
+  return { type: 'put', key: Buffer.from(key), value: Buffer.from('1'), ...PLAIN } as const;
+}
+
+function remove(key: string) {
+  return { type: 'delete', target: { start: Buffer.from(key), end: null }, ...PLAIN } as const;
+}
+
+function removePrefix(prefix: string) {
+  return { type: 'delete', target: prefixRange(Buffer.from(prefix)), ...PLAIN } as const;
+}
+
+function txn(...steps: readonly TxnStep[]): Operation {
+  return { type: 'txn', when: [], do: steps, otherwise: [] };
+}
+
+function submit(fixture: EngineFixture, ...operations: readonly Operation[]): readonly number[] {
+  return operations.map((operation) => fixture.submit(writePayload(operation)));
+}
+
+/** Returns the writes since the last call, such as `#3 after 2 cancels 1`, by their sequence numbers. */
+function takeWrites(fixture: EngineFixture): readonly string[] {
+  const messages = ['a:1', 'b:1', 'c:1'].flatMap((address) => fixture.framesTo(address).flat());
+  return messages.flatMap((message) => {
+    if (message.type !== 'write') return [];
+    const decoded = decodePrefixedOperation(message.operation, DEFAULT_LIMITS);
+    if (!decoded.ok) throw new Error(decoded.message);
+    const { operation, order } = decoded.value;
+    if (operation.type === 'sessionOpen') return [`opens a session as ${message.id}`];
+    const list = (label: string, distances: readonly number[] = []): string =>
+      distances.length === 0 ? '' : ` ${label} ${distances.map((each) => message.sequence - each).join(' ')}`;
+    return [`#${message.sequence}${list('after', order?.predecessors)}${list('cancels', order?.canceled)}`];
+  });
+}
+
+function opened(id: number, session: bigint): ServerMessage {
+  return { type: 'writeResponse', id, term: 1, response: { type: 'sessionOpen', revision: 2, session } };
+}
+
+function failure(
+  id: number,
+  code: Extract<Failure['code'], 'OUT_OF_ORDER' | 'SESSION_EXPIRED'>,
+): ServerMessage {
   return {
-    kind: 'write',
-    operation: encodeOperation({ type: 'put', key: keyBytes, value: valueBytes, ...plain }),
+    type: 'writeResponse',
+    id,
+    term: 1,
+    response: { type: 'failure', revision: 2, failure: { code } },
   };
 }
 
-/** Returns all puts since the last call in order, as `key=value`. */
-function putsTo(fixture: EngineFixture, ...addresses: readonly string[]): string[] {
-  return addresses
-    .flatMap((address) => fixture.framesTo(address).flat())
-    .flatMap((message) => {
-      const decoded = message.type === 'write' && decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
-      if (decoded === false || !decoded.ok || decoded.value.operation.type !== 'put') return [];
-      const { key, value } = decoded.value.operation;
-      return [`${Buffer.from(key).toString()}=${Buffer.from(value).toString()}`];
-    });
-}
-
-/** Three nodes with n1 as the leader, and a session. */
+/** Three nodes with n1 as the leader, and a session whose next sequence number is 2. */
 function withSession(random: () => number = () => 0.5): EngineFixture {
   const fixture = EngineFixture.threeNodes({ sessions: true, random });
-  const first = fixture.submit(put('first', ''));
-  const opened: ServerMessage = {
-    type: 'writeResponse',
-    id: first + 1,
-    term: 1,
-    response: { type: 'sessionOpen', revision: 1, session: 9n },
-  };
-  fixture.receive('a:1', opened);
+  const first = fixture.submit(writePayload(put('first')));
+  fixture.receive('a:1', opened(first + 1, 9n));
   fixture.receive('a:1', putResponse(first));
   fixture.clearSent();
   return fixture;
 }
 
-/** Rejects the request because there is no room for its response. */
-function crowded(id: number): ServerMessage {
-  const failure = { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough: 1 } as const;
-  return { type: 'writeResponse', id, term: 1, response: { type: 'failure', revision: 2, failure } };
-}
+// Guarantees: WRITE-5
+describe('the predecessors of a write', () => {
+  const increment = { type: 'increment', key: Buffer.from('a'), by: 1n } as const;
+  const compare = {
+    target: remove('a').target,
+    operator: '=',
+    operand: { type: 'count', number: 0 },
+  } as const;
+  const fence = { waitQueue: Buffer.from('~lock/x#'), token: 5 };
+  const join = { ...put('~lock/x#'), sequential: true } as const;
 
-test('if two writes to a key are interrupted, the later one is retried after the earlier one is done', () => {
-  const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
-  const two = fixture.submit(put('a', '2'));
-  expect(putsTo(fixture, 'a:1')).toEqual(['a=1', 'a=2']);
-  fixture.submit(put('b', '1'));
-  fixture.disconnect('a:1');
-  expect(putsTo(fixture, 'b:1', 'c:1').toSorted()).toEqual(['a=1', 'b=1']);
-  fixture.receive('b:1', newLeader(2, 'n2'));
-  for (const address of ['b:1', 'c:1']) fixture.receive(address, putResponse(one));
-  expect(putsTo(fixture, 'b:1', 'c:1')).toEqual(['a=2']);
-  fixture.receive('b:1', putResponse(two));
-  expect([fixture.result(one), fixture.result(two)]).toEqual(['ok', 'ok']);
+  test.for<readonly [string, Operation, Operation]>([
+    ['a put and a deletion', put('a'), remove('a')],
+    ['two increments', increment, increment],
+    ['a put and a transaction that writes its key', put('a'), txn(put('b'), put('a'))],
+    ['a put and a transaction that reads its key', put('a'), txn({ type: 'get', keys: [Buffer.from('a')] })],
+    ['a put and a comparison', put('a'), { type: 'txn', when: [compare], do: [put('b')], otherwise: [] }],
+    ['a put and a range deletion', put('ab'), removePrefix('a')],
+    ['nested ranges', removePrefix('ab'), removePrefix('')],
+    ['two sequential puts', join, txn(join)],
+    [
+      'a put with a lease and its revocation',
+      txn({ ...put('a'), lease: 7n }),
+      { type: 'leaseRevoke', id: 7n },
+    ],
+  ])('include the other one of %s', ([, one, other]) => {
+    for (const operations of [
+      [one, other],
+      [other, one],
+    ]) {
+      const fixture = withSession();
+      submit(fixture, ...operations);
+      expect(takeWrites(fixture)).toEqual(['#2', '#3 after 2']);
+    }
+  });
+
+  test.for<readonly [string, Operation, Operation]>([
+    ['puts of two keys', put('a'), put('ab')],
+    ['a range and the key at its end', removePrefix('a'), put('b')],
+    ['adjacent ranges', removePrefix('a'), removePrefix('b')],
+    [
+      'a put and the revocation of another lease',
+      { ...put('a'), lease: 7n },
+      { type: 'leaseRevoke', id: 8n },
+    ],
+    ['a call that waits for a lock and a write of its holder', join, { ...remove('a'), fence }],
+  ])('do not include the other one of %s', ([, ...operations]) => {
+    const fixture = withSession();
+    submit(fixture, ...operations);
+    expect(takeWrites(fixture)).toEqual(['#2', '#3']);
+  });
+
+  test('are the newest pending write of each of its keys', () => {
+    const fixture = withSession();
+    const [, , done = 0] = submit(fixture, put('a'), put('a'), put('c'), put('b'));
+    fixture.receive('a:1', putResponse(done));
+    fixture.clearSent();
+    submit(fixture, txn(put('a'), put('b'), put('c')));
+    expect(takeWrites(fixture)).toEqual(['#6 after 3 5']);
+  });
 });
 
-test('a rejected write is retried before later ones to its key, and other writes do not wait for it', () => {
-  const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
-  fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
-  fixture.clearSent();
-  fixture.submit(put('a', '2'));
-  fixture.submit(put('b', '1'));
-  expect(putsTo(fixture, ...ALL)).toEqual(['b=1']);
-  fixture.advanceWithPongs(500);
-  // Both are sent at once, because messages on one connection do not overtake each other.
-  expect(putsTo(fixture, ...ALL)).toEqual(['a=1', 'a=2']);
-});
-
-test('of two writes that were rejected together, the earlier one is retried first, whatever the random delays are', () => {
-  const chances = [0.9, 0.1];
-  const fixture = withSession(() => chances.shift() ?? 0.5);
-  const one = fixture.submit(put('a', '1'));
-  const two = fixture.submit(put('a', '2'));
-  fixture.clearSent();
-  fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), failedResponse(two, 'OVERLOADED'));
-  fixture.advanceWithPongs(500);
-  expect(putsTo(fixture, ...ALL)).toEqual(['a=1', 'a=2']);
-});
-
-test('if the first of three rejected writes to a key needs a new sequence number, all three still succeed', () => {
-  const fixture = withSession();
-  const ids = ['1', '2', '3'].map((value) => fixture.submit(put('a', value)));
-  const [one = 0, two = 0, three = 0] = ids;
-  fixture.clearSent();
-  fixture.receive(
-    'a:1',
-    crowded(one),
-    failedResponse(two, 'OVERLOADED'),
-    failedResponse(three, 'OVERLOADED'),
-  );
-  for (let turn = 0; turn < 5; turn += 1) {
+describe('a write that a node rejects with OVERLOADED', () => {
+  test('delays only the writes that follow it, and is resent together with them', () => {
+    const fixture = withSession();
+    const [one = 0] = submit(fixture, put('a'));
+    fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
+    submit(fixture, txn(put('a')), remove('b'), remove('a'));
+    expect(takeWrites(fixture)).toEqual(['#2', '#3']);
     fixture.advanceWithPongs(500);
-    for (const each of fixture.sentTo('a:1')) fixture.receive('a:1', putResponse(Number(each.split(' ')[1])));
-  }
-  expect(ids.map((id) => fixture.result(id))).toEqual(['ok', 'ok', 'ok']);
+    expect(takeWrites(fixture)).toEqual(['#4', '#5 after 4', '#6 after 5']);
+  });
+
+  test('is resent before later writes whose random delays are shorter', () => {
+    const chances = [0.9, 0.1, 0.8, 0.3];
+    const fixture = withSession(() => chances.shift() ?? 0.5);
+    const ids = submit(fixture, put('a'), put('a'), put('a'));
+    fixture.clearSent();
+    fixture.receive('a:1', ...ids.map((id) => failedResponse(id, 'OVERLOADED')));
+    fixture.advance(200);
+    expect(takeWrites(fixture)).toEqual(['#5', '#6 after 5', '#7 after 6']);
+  });
+
+  test('proves that an interrupted write behind it was not applied', () => {
+    const fixture = withSession();
+    const [one = 0, two = 0, three = 0] = submit(fixture, put('a'), put('a'), put('a'));
+    fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
+    fixture.disconnect('a:1');
+    fixture.engine.abort(three, 'the test');
+    fixture.clearSent();
+    fixture.receive('b:1', newLeader(2, 'n2'));
+    fixture.advance(100);
+    expect(takeWrites(fixture)).toEqual(['#5', '#6 after 5']);
+    expect([fixture.result(two), fixture.result(three)]).toEqual([undefined, 'ABORTED not-applied']);
+  });
+
+  test('does not make other writes check the thousand writes that wait for it', () => {
+    const fixture = withSession();
+    const [one = 0] = submit(fixture, put('a'));
+    fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
+    submit(fixture, ...Array.from({ length: 1_000 }, () => put('a')));
+    using checks = vi.spyOn(WriteOrder.prototype, 'canFollow');
+    submit(fixture, put('b'), put('b'));
+    expect(checks).toHaveBeenCalledTimes(1);
+  });
 });
 
-test('only later writes to the same key wait for a write that is still with the former leader', () => {
+// Guarantees: WRITE-5
+describe('a write that fails', () => {
+  test.for([
+    ['the state machine', (id: number) => failure(id, 'OUT_OF_ORDER')],
+    ['the node', (id: number) => failedResponse(id, 'OUT_OF_ORDER')],
+  ] as const)('leaves a gap: writes that %s rejects for it are resent at once', ([, outOfOrder]) => {
+    const fixture = withSession();
+    const [one = 0, two = 0, three = 0] = submit(fixture, put('a'), put('a'), put('a'));
+    fixture.clearSent();
+    fixture.receive('a:1', failedResponse(one, 'PERMISSION_DENIED'), outOfOrder(two), outOfOrder(three));
+    expect(takeWrites(fixture)).toEqual(['#3', '#4 after 3']);
+  });
+
+  test('keeps new writes from being sent behind writes that will fail because of the gap', () => {
+    const fixture = withSession();
+    const [one = 0, two = 0] = submit(fixture, put('a'), put('a'), put('a'));
+    fixture.clearSent();
+    fixture.receive('a:1', failedResponse(one, 'PERMISSION_DENIED'), failure(two, 'OUT_OF_ORDER'));
+    submit(fixture, put('a'));
+    expect(takeWrites(fixture)).toEqual(['#3']);
+  });
+
+  test('passes its predecessor on to later writes, which cancel it until one of them has succeeded', () => {
+    const fixture = withSession();
+    const [, two = 0] = submit(fixture, put('a'), put('a'));
+    fixture.engine.abort(two, 'the test');
+    fixture.clearSent();
+    const [, other = 0] = submit(fixture, put('a'), put('b'));
+    fixture.receive('a:1', putResponse(other));
+    submit(fixture, put('c'));
+    expect(takeWrites(fixture)).toEqual(['#4 after 2 cancels 3', '#5 cancels 3', '#6']);
+  });
+});
+
+test('a write that has overtaken its predecessor is not resent until that one is resent or done', () => {
   const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
+  const [one = 0] = submit(fixture, put('a'));
+  for (const address of ['a:1', 'b:1']) fixture.receive(address, newLeader(2, 'n2'));
+  const [two = 0] = submit(fixture, put('a'));
   fixture.clearSent();
-  fixture.receive('a:1', newLeader(2, 'n2'));
-  fixture.receive('b:1', newLeader(2, 'n2'));
-  fixture.submit(put('a', '2'));
-  fixture.submit(put('b', '1'));
-  expect(putsTo(fixture, ...ALL)).toEqual(['b=1']);
+  fixture.receive('b:1', failure(two, 'OUT_OF_ORDER'));
+  expect(takeWrites(fixture)).toEqual([]);
   fixture.receive('a:1', putResponse(one));
-  expect(putsTo(fixture, 'b:1')).toEqual(['a=2']);
+  expect(takeWrites(fixture)).toEqual(['#3']);
 });
 
-test('after a reconnect, a rejected write, one that waited for it and a new one to the same key are sent in order', () => {
+test('writes that have overtaken each other at two followers are resent on one connection', () => {
   const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
-  fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
-  fixture.submit(put('a', '2'));
-  for (const address of ALL) fixture.disconnect(address);
-  fixture.advance(200);
-  fixture.submit(put('a', '3'));
-  fixture.clearSent();
-  fixture.welcome('a:1');
-  fixture.answerRevisionRead('a:1', 2);
-  expect(putsTo(fixture, 'a:1')).toEqual(['a=1', 'a=2', 'a=3']);
-});
-
-test('a thousand writes that wait behind a rejected one are not checked again when other writes are sent', () => {
-  const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
-  fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
-  for (let count = 0; count < 1_000; count += 1) fixture.engine.submit(put('a', '2'), 5_000, fixture.now);
-  fixture.drain();
-  const looks = vi.spyOn(KeyWriteOrder.prototype, 'mustWait');
-  for (let count = 0; count < 10; count += 1) {
-    fixture.receive('a:1', putResponse(fixture.submit(put('b', '1'))));
-  }
-  expect(looks.mock.calls.length).toBeLessThan(50);
-  looks.mockRestore();
-});
-
-test('many writes that were rejected together are retried without a round trip for each', () => {
-  const chances = [0.9, 0.1, 0.8, 0.3, 0.7, 0.2, 0.6, 0.5, 0.4];
-  const fixture = withSession(() => chances.shift() ?? 0.5);
-  const values = Array.from(chances, (_, index) => String(index));
-  const ids = values.map((value) => fixture.submit(put('a', value)));
-  fixture.clearSent();
-  fixture.receive('a:1', ...ids.map((id) => failedResponse(id, 'OVERLOADED')));
-  fixture.advance(200);
-  expect(putsTo(fixture, ...ALL)).toEqual(values.map((value) => `a=${value}`));
-});
-
-test('if the client cannot reach the leader, writes to a key go through one follower without waiting for each other', () => {
-  const fixture = withSession();
-  fixture.disconnect('a:1');
-  fixture.receive('b:1', putResponse(fixture.submit(put('a', '1'))));
-  fixture.clearSent();
-  for (const value of ['2', '3', '4']) fixture.submit(put('a', value));
-  expect(putsTo(fixture, 'b:1')).toEqual(['a=2', 'a=3', 'a=4']);
-});
-
-test('if a write is rejected for lack of response space and a later one to its key is interrupted, only the later is resent', () => {
-  const fixture = withSession();
-  const one = fixture.submit(put('a', '1'));
-  fixture.submit(put('a', '2'));
-  const others = ['1', '2', '3', '4'].map((value) => fixture.submit(put('b', value)));
-  // The first write gets a higher number than the second one has.
-  fixture.receive('a:1', crowded(one), ...others.map((id) => putResponse(id)));
-  fixture.clearSent();
-  fixture.disconnect('a:1');
+  const [one = 0, two = 0, three = 0] = submit(fixture, put('a'), put('a'), put('a'));
+  fixture.receive('a:1', ...[one, two, three].map((id) => failedResponse(id, 'NO_SPACE')));
   fixture.advance(100);
-  expect(putsTo(fixture, 'b:1', 'c:1')).toEqual(['a=2']);
-  // The second one may have been applied before the connection broke.
-  expect(fixture.result(one)).toBe('OVERLOADED not-applied');
+  fixture.clearSent();
+  fixture.receive('c:1', failure(two, 'OUT_OF_ORDER'));
+  fixture.receive('b:1', putResponse(one), failure(three, 'OUT_OF_ORDER'));
+  expect(fixture.sentTo('a:1')).toEqual([`write ${two}`, `write ${three}`]);
+});
+
+// Guarantees: WRITE-5
+test('writes move to a new session in order, and wait for a predecessor in the old one', () => {
+  const fixture = withSession();
+  const [one = 0, two = 0] = submit(fixture, put('a'), put('a'));
+  fixture.clearSent();
+  fixture.receive('a:1', failure(one, 'SESSION_EXPIRED'));
+  const [three = 0] = submit(fixture, put('a'));
+  expect(takeWrites(fixture)).toEqual([`opens a session as ${three - 1}`]);
+  fixture.receive('a:1', opened(three - 1, 10n));
+  expect(takeWrites(fixture)).toEqual(['#1']);
+  fixture.receive('a:1', failure(two, 'SESSION_EXPIRED'));
+  expect(takeWrites(fixture)).toEqual(['#2 after 1', '#3 after 2']);
+});
+
+describe('in a full store', () => {
+  test('a put keeps waiting for space while other keys are deleted, and while its key is put again', () => {
+    const fixture = withSession();
+    const [one = 0] = submit(fixture, put('a'));
+    fixture.receive('a:1', failedResponse(one, 'NO_SPACE'));
+    submit(fixture, remove('b'), put('a'));
+    expect(takeWrites(fixture)).toEqual(['#2', '#3']);
+    expect(fixture.result(one)).toBeUndefined();
+  });
+
+  test('the puts before a deletion of their key are not retried', () => {
+    const fixture = withSession();
+    const [one = 0, two = 0] = submit(fixture, put('a'), put('a'));
+    fixture.receive('a:1', failedResponse(one, 'NO_SPACE'));
+    const [deletion = 0] = submit(fixture, txn(removePrefix('')));
+    expect(fixture.result(one)).toBe('NO_SPACE not-applied');
+    fixture.clearSent();
+    fixture.receive('a:1', failedResponse(two, 'NO_SPACE'), failure(deletion, 'OUT_OF_ORDER'));
+    expect(fixture.result(two)).toBe('NO_SPACE not-applied');
+    expect(takeWrites(fixture)).toEqual(['#4']);
+  });
+});
+
+// Guarantees: SESSION-3
+test('without a session, a write waits for the result of its predecessor, including all retries', () => {
+  const fixture = EngineFixture.threeNodes({ sessions: false });
+  const [one = 0, two = 0, other = 0] = submit(fixture, put('a'), txn(remove('a')), put('b'));
+  expect(fixture.sentTo('a:1')).toEqual([`write ${one}`, `write ${other}`]);
+  fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), putResponse(other));
+  fixture.advanceWithPongs(500);
+  expect(fixture.sentTo('a:1')).toEqual([`write ${one}`]);
+  fixture.receive('a:1', putResponse(one));
+  expect(fixture.sentTo('a:1')).toEqual([`write ${two}`]);
 });

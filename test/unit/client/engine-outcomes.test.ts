@@ -9,7 +9,6 @@ import {
   readResponse,
   topology,
   WRITE,
-  WRITE_OF_B,
 } from './engine-fixture.ts';
 import { failedResponse, putResponse } from './scripted-node.ts';
 
@@ -47,7 +46,7 @@ test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING
     const fixture = EngineFixture.threeNodes();
     // A later write to the same key would keep the first one from being sent again.
     const harmless = fixture.submit(WRITE);
-    const doubtful = fixture.submit(WRITE_OF_B);
+    const doubtful = fixture.submit(WRITE);
     fixture.clearSent();
     fixture.receive(
       'a:1',

@@ -13,6 +13,7 @@ import {
   RENEWAL,
   readResponse,
   topology,
+  unorderedWrite,
   WRITE,
 } from './engine-fixture.ts';
 import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
@@ -29,7 +30,7 @@ test('requests that are submitted together are sent in one frame, in their order
 /** The leader has answered a large write, so the normal number of requests may follow at once. */
 function onQuickLine(): EngineFixture {
   const fixture = EngineFixture.threeNodes();
-  const id = fixture.submit({ kind: 'write', operation: new Uint8Array(200 * 1024) });
+  const id = fixture.submit(unorderedWrite(new Uint8Array(200 * 1024)));
   fixture.receive('a:1', putResponse(id));
   fixture.clearSent();
   return fixture;
@@ -37,7 +38,7 @@ function onQuickLine(): EngineFixture {
 
 test('frames stay small: large requests are sent in separate frames', () => {
   const fixture = onQuickLine();
-  const large = { kind: 'write', operation: new Uint8Array(200 * 1024) } as const;
+  const large = unorderedWrite(new Uint8Array(200 * 1024));
   for (const work of [WRITE, large, large, WRITE]) fixture.engine.submit(work, 5_000, fixture.now);
   fixture.drain();
   expect(fixture.framesTo('a:1').map((frame) => frame.length)).toEqual([2, 2]);
@@ -273,7 +274,7 @@ test('writes that wait for a busy leader do not delay local reads', () => {
 
 test('the client limits the pending bytes on a connection, more strictly until the first response has arrived', () => {
   const fixture = EngineFixture.threeNodes();
-  const large = { kind: 'write', operation: new Uint8Array(1024 * 1024) } as const;
+  const large = unorderedWrite(new Uint8Array(1024 * 1024));
   const [first] = Array.from({ length: 20 }, () => fixture.engine.submit(large, 5_000, fixture.now));
   fixture.drain();
   expect(fixture.sentTo('a:1')).toHaveLength(1);
@@ -295,7 +296,7 @@ test('a full request queue rejects a request immediately with OVERLOADED and ret
 
 test('a request that exceeds the limit of the node is rejected without sending it', () => {
   const fixture = EngineFixture.threeNodes();
-  const work = { kind: 'write', operation: new Uint8Array(LIMITS.maxRequestBytes + 1) } as const;
+  const work = unorderedWrite(new Uint8Array(LIMITS.maxRequestBytes + 1));
   const id = fixture.submit(work);
   expect(fixture.result(id)).toBe('REQUEST_TOO_LARGE not-applied');
   expect(fixture.sentTo('a:1')).toEqual([]);
@@ -323,14 +324,11 @@ test('renewals are sent even if slow requests have used up the in-flight limit o
   expect(fixture.sentTo('a:1')).toEqual(renewals.slice(0, 2).map((id) => `write ${id}`));
 });
 
-const EMPTY = { kind: 'write', operation: new Uint8Array(0) } as const;
+const EMPTY = unorderedWrite(new Uint8Array(0));
 
 test('a renewal is sent immediately while large writes are waiting for their responses', () => {
   const fixture = onQuickLine();
-  const large = {
-    kind: 'write',
-    operation: new Uint8Array(MAX_LINK_BYTES / 8 - payloadSizeUpperBound(EMPTY)),
-  } as const;
+  const large = unorderedWrite(new Uint8Array(MAX_LINK_BYTES / 8 - payloadSizeUpperBound(EMPTY)));
   for (let count = 0; count < 20; count += 1) fixture.submit(large);
   const renewal = fixture.submit(RENEWAL);
   expect(fixture.sentTo('a:1').at(-1)).toBe(`write ${renewal}`);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
+import { resolvePayload, writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import {
   MAX_IN_FLIGHT_WRITES,
   SESSION_REQUEST_TIMEOUT_MS,
@@ -8,16 +8,13 @@ import {
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { EngineFixture, newLeader, READ } from './engine-fixture.ts';
-import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
+import { LIMITS } from './scripted-node.ts';
 
 function incrementOf(key: number) {
-  return {
-    kind: 'write',
-    operation: encodeOperation({ type: 'increment', key: Uint8Array.of(key), by: 1n }),
-  } as const;
+  return writePayload({ type: 'increment', key: Uint8Array.of(key), by: 1n });
 }
 
 const INCREMENT = incrementOf(1);
@@ -29,7 +26,7 @@ function writesTo(fixture: EngineFixture, address: string): string[] {
     .flat()
     .flatMap((message) => {
       if (message.type !== 'write') return [];
-      const decoded = decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
+      const decoded = decodePrefixedOperation(message.operation, DEFAULT_LIMITS);
       if (!decoded.ok) throw new Error(decoded.message);
       const { ackDistance, operation } = decoded.value;
       const said = ackDistance === null ? '' : ` back ${ackDistance}`;
@@ -177,7 +174,7 @@ describe('a client that is rejected a session because its principal has too many
   // Guarantees: SESSION-3
   it('sends its writes without a session, and shows the rejection in its status', () => {
     const { fixture, first } = withoutSession();
-    const second = fixture.submit(INCREMENT);
+    const second = fixture.submit(incrementOf(2));
     expect(writesTo(fixture, 'a:1')).toEqual([`${first} 0/0 increment`, `${second} 0/0 increment`]);
     fixture.receive('a:1', counted(first));
     expect(fixture.result(first)).toBe('ok');
@@ -216,6 +213,8 @@ describe('a client that is rejected a session because its principal has too many
     ]);
     fixture.receive('a:1', opened(open));
     const next = fixture.submit(INCREMENT);
+    expect(writesTo(fixture, 'a:1')).toEqual([]);
+    fixture.receive('a:1', counted(again));
     expect(writesTo(fixture, 'a:1')).toEqual([`${next} 9/1 increment`]);
     expect(fixture.engine.status().session).toEqual({ state: 'open', failure: null });
   });
@@ -414,8 +413,8 @@ describe('a write in a session', () => {
       fixture.advanceWithPongs(100);
     }
     for (const address of ['a:1', 'b:1', 'c:1']) fixture.framesTo(address);
-    const deletion = fixture.submit(INCREMENT);
-    expect(writesTo(fixture, 'a:1').join()).toContain(`${deletion} 9/`);
+    const other = fixture.submit(incrementOf(2));
+    expect(writesTo(fixture, 'a:1').join()).toContain(`${other} 9/`);
   });
 
   it('that was sent twice to an expired session is unknown, and the caller gets SESSION_EXPIRED', () => {
@@ -578,35 +577,6 @@ describe('a large response', () => {
     fixture.receive('a:1', counted(first));
     fixture.advanceWithPongs(100);
     expect(writesTo(fixture, 'a:1')).toEqual([`${second + 1} 9/4 back 1 sessionRenew`]);
-  });
-});
-
-// Guarantees: WRITE-5
-describe('a put that a node fails with an unknown outcome, while a later put of the key is in flight', () => {
-  const key = Uint8Array.of(1);
-  const operation = encodeOperation({ type: 'put', key, value: key, conditions: [], returnPrevious: false });
-
-  function withInterruptedPut() {
-    const fixture = withSession();
-    const first = fixture.submit({ kind: 'write', operation });
-    const second = fixture.submit({ kind: 'write', operation });
-    fixture.clearSent();
-    fixture.receive('a:1', failedResponse(first, 'UNAVAILABLE', 'unknown'));
-    fixture.advanceWithPongs(200);
-    return { fixture, first, second };
-  }
-
-  it('is not retried if the later put succeeds', () => {
-    const { fixture, first, second } = withInterruptedPut();
-    fixture.receive('a:1', putResponse(second));
-    expect(['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(fixture, address))).toEqual([]);
-    expect([fixture.result(first), fixture.result(second)]).toEqual(['UNAVAILABLE unknown', 'ok']);
-  });
-
-  it('is retried if the later put fails too', () => {
-    const { fixture, first, second } = withInterruptedPut();
-    fixture.receive('a:1', failedResponse(second, 'UNAVAILABLE', 'unknown'));
-    expect(writesTo(fixture, 'b:1')).toEqual([`${first} 9/2 back 1 put`]);
   });
 });
 

@@ -2,9 +2,10 @@
  * Counts how often a request is checked: the cost of a turn must not depend on the number of waiting
  * requests.
  */
+
 import { expect, test, vi } from 'vitest';
 
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { EngineFixture, READ } from './engine-fixture.ts';
 import { failedResponse, LIMITS } from './scripted-node.ts';
 
@@ -70,8 +71,8 @@ test('repeating a rejected write does not make the client scan the writes to oth
   const fixture = EngineFixture.threeNodes({}, ROOMY);
   for (let count = 0; count < 1_000; count += 1) {
     const put = { type: 'put', key: Buffer.from(`key ${count}`), value: Buffer.from('1') } as const;
-    const operation = encodeOperation({ ...put, conditions: [], returnPrevious: false });
-    fixture.engine.submit({ kind: 'write', operation }, 60_000, fixture.now);
+    const write = writePayload({ ...put, conditions: [], returnPrevious: false });
+    fixture.engine.submit(write, 60_000, fixture.now);
   }
   fixture.drain();
   rejectAll(fixture);

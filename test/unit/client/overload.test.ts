@@ -1,8 +1,17 @@
 import { expect, test } from 'vitest';
 
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { connect } from '../../../src/client/index.ts';
-import { EngineFixture, LARGE_VALUE, MAX_LARGE_WRITES, READ, readResponse, WRITE } from './engine-fixture.ts';
-import { failedResponse, putResponse, ScriptedNode } from './scripted-node.ts';
+import {
+  EngineFixture,
+  LARGE_VALUE,
+  LARGE_WRITE,
+  MAX_LARGE_WRITES,
+  READ,
+  readResponse,
+  WRITE,
+} from './engine-fixture.ts';
+import { failedResponse, LIMITS, putResponse, ScriptedNode } from './scripted-node.ts';
 
 const WAIT_TIMEOUT_MS = 1_000;
 const TICK_MS = 10;
@@ -101,6 +110,31 @@ test('2,000 writes that are each rejected once with OVERLOADED are all repeated 
   expect(ids.filter((id) => fixture.result(id) !== 'ok')).toEqual([]);
 });
 
+test.for([
+  ['fill the limit of requests in flight', WRITE, 20_000],
+  ['fill the limit of bytes in flight', LARGE_WRITE, MAX_LARGE_WRITES],
+] as const)('a read with a short deadline passes queued writes that %s', ([, write, count]) => {
+  const fixture = EngineFixture.threeNodes({}, { ...LIMITS, maxInFlight: 1_024 });
+  const measured = fixture.submit(LARGE_WRITE);
+  fixture.receive('a:1', putResponse(measured));
+  for (let left = count; left > 0; left -= 1) fixture.engine.submit(write, 60_000, fixture.now, null, false);
+  fixture.drain();
+  fixture.clearSent();
+  const read = fixture.submit(READ, 100);
+  expect(fixture.sentTo('a:1')).toEqual([`read ${read}`]);
+});
+
+test('reads are admitted while writes fill the memory of the queue, but only up to a limit of their own', () => {
+  const fixture = new EngineFixture();
+  const submit = (payload: RequestPayload): number =>
+    fixture.engine.submit(payload, 5_000, fixture.now, null, false);
+  for (let count = 0; count < MAX_LARGE_WRITES; count += 1) submit(LARGE_WRITE);
+  const reads = Array.from({ length: 70_000 }, () => submit(READ));
+  fixture.drain();
+  const results = [reads[50_000], reads.at(-1)].map((id = 0) => fixture.result(id));
+  expect(results).toEqual([undefined, 'OVERLOADED not-applied']);
+});
+
 test('an application that exceeds the limit of waiting requests is rejected immediately, before its request is encoded', async () => {
   await using node = await ScriptedNode.start({ write: () => {} });
   await using db = await connect(node.url, { sessions: false });
@@ -113,9 +147,8 @@ test('an application that exceeds the limit of waiting requests is rejected imme
     decode: String,
   });
   const puts = Array.from({ length: MAX_LARGE_WRITES + 100 }, () => counting.put('a', LARGE_VALUE));
-  const gets = [db.get('a'), db.getWithMetadata('a').then(() => undefined)];
   const rejection = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
-  for (const call of [...puts.slice(MAX_LARGE_WRITES), ...gets]) {
+  for (const call of puts.slice(MAX_LARGE_WRITES)) {
     await expect(call).rejects.toMatchObject(rejection);
   }
   expect(made).toBe(MAX_LARGE_WRITES);

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { mergeByArrival, PendingRequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
 import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts';
@@ -105,16 +105,19 @@ test('a request that is removed from a queue keeps no reference to the others, w
   expect([[...lane].map(({ id }) => id), lane.size]).toEqual([[2], 1]);
 });
 
-test('the read and write queues are served in order of arrival, and a blocked write queue is checked only once', () => {
+test.for([
+  ['are served in order of arrival', true, [0, 1, 2, 3, 4, 5]],
+  ['are served without the writes while those cannot be sent', false, [1, 4]],
+] as const)('the read and write queues %s', ([, canWrite, expected]) => {
   const reads = new PendingRequestQueue();
   const writes = new PendingRequestQueue();
   for (const [at, lane] of [writes, reads, writes, writes, reads, writes].entries()) {
     lane.push({ ...request(at), arrival: at });
   }
-  const served = (mayGo: () => boolean): readonly number[] =>
-    Array.from(mergeByArrival(reads, writes, mayGo), ({ id }) => id);
-  expect(served(() => true)).toEqual([0, 1, 2, 3, 4, 5]);
-  const never = vi.fn(() => false);
-  expect(served(never)).toEqual([1, 4]);
-  expect(never).toHaveBeenCalledTimes(1);
+  const served: number[] = [];
+  for (const each of mergeByArrival(reads, writes, () => canWrite)) {
+    each.lane?.remove(each);
+    served.push(each.id);
+  }
+  expect(served).toEqual(expected);
 });

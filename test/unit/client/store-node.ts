@@ -10,7 +10,7 @@ import type { ServerMessage } from '../../../src/wire/messages/client-protocol.t
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
-import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
@@ -79,7 +79,7 @@ export class StoreNode implements AsyncDisposable {
       watch: (message, to) => store.#watch(store.node.connections.indexOf(to), message),
       sessions: false,
       write: ({ id, session, sequence, operation }, to) => {
-        const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
+        const decoded = decodePrefixedOperation(operation, DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
         const rejection = checkWriteRequest(
           { session, sequence, operation },

@@ -29,7 +29,7 @@ test('calls that the client rejects under overload are reported, each with its o
   const puts = Array.from({ length: MAX_LARGE_WRITES }, () => db.put('a', LARGE_VALUE));
   calls.subscribe(hear);
   try {
-    for (const call of [db.put('a', '1'), db.get('a')]) {
+    for (const call of [db.put('a', '1'), db.increment('a')]) {
       await expect(call).rejects.toMatchObject({ code: 'OVERLOADED' });
     }
   } finally {
@@ -37,7 +37,7 @@ test('calls that the client rejects under overload are reported, each with its o
   }
   expect(failed).toMatchObject([
     { operation: 'put', error: { code: 'OVERLOADED' } },
-    { operation: 'get', error: { code: 'OVERLOADED' } },
+    { operation: 'increment', error: { code: 'OVERLOADED' } },
   ]);
   const settled = Promise.allSettled(puts);
   await db.close();

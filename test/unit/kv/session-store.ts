@@ -1,4 +1,4 @@
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest, RequestOrder } from '../../../src/kv/contract/request.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import {
   createStateMachine,
@@ -10,6 +10,7 @@ import {
 import { request, Store } from './store.ts';
 
 interface Place {
+  readonly order?: RequestOrder;
   readonly acknowledgedThrough?: number;
   readonly atMs?: number;
 }
@@ -43,14 +44,20 @@ export class Sessions {
   as(
     principal: Principal,
     operation: Operation,
-    place: Partial<Pick<CommittedRequest, 'session' | 'sequence' | 'acknowledgedThrough'>> = {},
+    place: Partial<
+      Pick<CommittedRequest, 'session' | 'sequence' | 'acknowledgedThrough' | 'credential'>
+    > = {},
   ): OperationResponse {
     return this.#apply([{ ...request(operation), ...place, principal }], 0, TERM);
   }
 
   write(sequence: number, operation: Operation, place: Place = {}, session = this.id): OperationResponse {
-    const { acknowledgedThrough = 0, atMs = 0 } = place;
-    return this.#apply([{ ...request(operation), session, sequence, acknowledgedThrough }], atMs, TERM);
+    const { acknowledgedThrough = 0, atMs = 0, order } = place;
+    return this.#apply(
+      [{ ...request(operation), session, sequence, acknowledgedThrough, order }],
+      atMs,
+      TERM,
+    );
   }
 
   resolve(sequence: number, session = this.id): OperationResponse {

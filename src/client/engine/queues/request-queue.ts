@@ -70,27 +70,20 @@ export class PendingRequestQueue {
 }
 
 /**
- * Iterates over two queues at once, in the order in which their requests were queued. `mayContinue` is called
- * before each request from `other`. Once it returns false, the rest of `other` is skipped.
+ * Yields the older of the first requests of two queues, again and again. The consumer must remove each
+ * request or stop, and may add others. The first request of `other` counts only if `mayTake` accepts it.
  */
 export function* mergeByArrival(
   one: PendingRequestQueue,
   other: PendingRequestQueue,
-  mayContinue: () => boolean,
+  mayTake: (request: PendingRequest) => boolean,
 ): Generator<PendingRequest> {
-  let first = one.first;
-  let second = other.first;
   for (;;) {
-    const isSecond = second !== null && (first === null || second.arrival < first.arrival);
-    if (isSecond && !mayContinue()) {
-      second = null;
-      continue;
-    }
+    const { first } = one;
+    const second = other.first;
+    const isSecond = second !== null && second.arrival < (first?.arrival ?? Infinity) && mayTake(second);
     const request = isSecond ? second : first;
     if (request === null) return;
-    // Advance before yielding, because the consumer may remove the request from its queue.
-    if (isSecond) second = request.behind;
-    else first = request.behind;
     yield request;
   }
 }

@@ -17,7 +17,6 @@ import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import type { PendingRequest } from '../state/request.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
-import { KeyWriteOrder } from './key-write-order.ts';
 import { QueueProgress } from './queue-progress.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
 import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
@@ -35,20 +34,18 @@ export class SendQueues {
   readonly #delayed = new PendingRequestQueue();
   /** Requests whose retry is postponed until the retry budget (a token bucket) has a token for them. */
   readonly #awaitingToken = new PendingRequestQueue();
+  /** The writes that cannot be sent behind a predecessor yet (write-order.ts), by that predecessor. */
+  readonly #blocked = new Map<PendingRequest, PendingRequestQueue>();
   readonly #open: PendingRequests;
-  #bytes = 0;
+  /** The memory of the requests in all queues, and the part of it that writes take. */
+  #memoryBytes = 0;
+  #writeMemoryBytes = 0;
   /** The `arrival` of the newest request. */
   arrivals = 0;
   /** The `holdWrites` calls that have not been released, oldest first, with `arrivals` at that time. */
   readonly #holds = new Set<{ readonly after: number }>();
-  readonly order = new KeyWriteOrder();
   readonly progress = new QueueProgress();
   readonly #waitEstimator = new QueueWaitEstimator();
-  /**
-   * Number of queued requests, including writes that wait for earlier writes to the same key
-   * (key-write-order.ts).
-   */
-  #queued = 0;
   /**
    * Number of requests that have left the queue since `#waitEstimator` (the measured dequeue rate) was last
    * updated.
@@ -67,12 +64,17 @@ export class SendQueues {
    * 3. reads that any node can serve; they are separate so that a full connection to the leader does not
    *    delay them
    *
-   * `hasNumber` returns whether the session has a free sequence number for another write.
+   * `canSend` returns whether a write without a sequence number can be sent now. If not, reads pass it.
    */
-  *queues(hasNumber: () => boolean): Generator<Iterable<PendingRequest>> {
+  *queues(canSend: (write: PendingRequest) => boolean): Generator<Iterable<PendingRequest>> {
     if (this.#urgentLane.size > 0) yield this.#urgentLane;
-    do yield mergeByArrival(this.#leaderLane, this.#unnumberedLane, hasNumber);
-    while (this.order.releaseUnblocked(this.#unnumberedLane));
+    const [oldestHold] = this.#holds.size === 0 ? [] : this.#holds;
+    const heldAfter = oldestHold?.after ?? Infinity;
+    yield mergeByArrival(
+      this.#leaderLane,
+      this.#unnumberedLane,
+      (write) => write.arrival <= heldAfter && canSend(write),
+    );
     if (this.#anyLane.size > 0) yield this.#anyLane;
   }
 
@@ -85,20 +87,23 @@ export class SendQueues {
     return this.#awaitingToken.size > 0;
   }
 
-  get size(): number {
-    return this.#queued + this.#delayed.size + this.#awaitingToken.size;
+  /** The number of requests that wait for their turn, and not for a retry or a predecessor. */
+  get #readyCount(): number {
+    return this.#urgentLane.size + this.#leaderLane.size + this.#unnumberedLane.size + this.#anyLane.size;
   }
 
-  get #memoryBytes(): number {
-    return this.#bytes + this.size * WAITING_OVERHEAD_BYTES;
-  }
-
-  /** Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. */
-  admits(timeoutMs: Millis, now: Millis, isDeadline: boolean): boolean {
-    if (this.size === 0) return true;
-    if (this.#memoryBytes >= MAX_WAITING_BYTES) return false;
+  /**
+   * Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. A
+   * read does not wait for the queued writes, and a quarter of the limit remains for reads if writes fill it.
+   */
+  admits(kind: 'read' | 'write', timeoutMs: Millis, now: Millis, isDeadline: boolean): boolean {
+    if (this.#memoryBytes === 0) return true;
+    const isRead = kind === 'read';
+    const ignoredBytes = isRead ? Math.min(this.#writeMemoryBytes, MAX_WAITING_BYTES / 4) : 0;
+    if (this.#memoryBytes - ignoredBytes >= MAX_WAITING_BYTES) return false;
     if (!isDeadline) return true;
-    return this.#waitEstimator.waitMs(this.#queued, now) <= maxQueueWaitMs(timeoutMs);
+    const ahead = this.#readyCount - (isRead ? this.#unnumberedLane.size : 0);
+    return this.#waitEstimator.waitMs(ahead, now) <= maxQueueWaitMs(timeoutMs);
   }
 
   /**
@@ -140,12 +145,6 @@ export class SendQueues {
     return () => this.#holds.delete(hold);
   }
 
-  isHeldBack(request: PendingRequest): boolean {
-    if (this.order.mustWait(request)) return true;
-    const [oldest] = this.#holds.size === 0 ? [] : this.#holds;
-    return oldest !== undefined && request.payload.kind === 'write' && request.arrival > oldest.after;
-  }
-
   enqueue(request: PendingRequest): void {
     if (request.attempts === 0) {
       const { payload, isDeadline, timeoutMs } = request;
@@ -154,22 +153,37 @@ export class SendQueues {
       request.arrival = this.arrivals;
       request.rank = isKeepAliveRequest(payload) ? -1 : isWorkerRequest(payload) ? 0 : request.arrival;
     } else {
-      this.order.block(request);
       this.#open.setTimer(request, request.deadline);
     }
     request.phase = QUEUED;
     this.#queueFor(request).push(request);
-    this.#queued += 1;
-    this.#bytes += request.bytes;
+    this.#changeMemory(request, 1);
+  }
+
+  /** Moves a queued write to the queue where it now belongs. */
+  requeue(write: PendingRequest): void {
+    this.#queueFor(write).push(write);
+  }
+
+  /** Makes a queued write wait until `unblock` is called with its predecessor. */
+  block(write: PendingRequest, predecessor: PendingRequest): void {
+    const blocked = this.#blocked.get(predecessor) ?? new PendingRequestQueue();
+    this.#blocked.set(predecessor, blocked);
+    blocked.push(write);
+  }
+
+  /** Queues the writes that wait for this one. Call it when it is sent, settles, or releases its number. */
+  unblock(predecessor: PendingRequest): void {
+    if (this.#blocked.size === 0) return;
+    for (const write of this.#blocked.get(predecessor) ?? []) this.requeue(write);
+    this.#blocked.delete(predecessor);
   }
 
   delay(request: PendingRequest, until: Millis): void {
-    this.order.block(request);
-    this.#enqueueDelayed(request, this.order.orderedRetryAt(request, until), this.#delayed);
+    this.#enqueueDelayed(request, until, this.#delayed);
   }
 
   awaitToken(request: PendingRequest): void {
-    this.order.block(request);
     this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
   }
 
@@ -177,17 +191,21 @@ export class SendQueues {
     this.#open.setTimer(request, until);
     request.phase = DELAYED;
     lane.push(request);
-    this.#bytes += request.bytes;
+    this.#changeMemory(request, 1);
   }
 
   remove(request: PendingRequest): void {
     const { lane } = request;
     if (lane === null) return;
     lane.remove(request);
-    this.#bytes -= request.bytes;
-    if (request.phase !== QUEUED) return;
-    this.#queued -= 1;
-    this.#dequeued += 1;
+    this.#changeMemory(request, -1);
+    if (request.phase === QUEUED) this.#dequeued += 1;
+  }
+
+  #changeMemory({ payload, bytes }: PendingRequest, sign: 1 | -1): void {
+    const changeBytes = sign * (bytes + WAITING_OVERHEAD_BYTES);
+    this.#memoryBytes += changeBytes;
+    if (payload.kind === 'write') this.#writeMemoryBytes += changeBytes;
   }
 
   /**
@@ -195,7 +213,7 @@ export class SendQueues {
    * left.
    */
   measureRate(now: Millis): void {
-    this.#waitEstimator.update(this.#dequeued, this.#queued, now);
+    this.#waitEstimator.update(this.#dequeued, this.#readyCount, now);
     this.#dequeued = 0;
   }
 

@@ -2,6 +2,7 @@ import {
   type AnyQuery,
   type Bytes,
   isMetadata,
+  type Operation,
   type RequestedReadLevel,
   type Revision,
   variableBytesOf,
@@ -10,6 +11,7 @@ import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { nameOfOperation, peekOperationType } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isRenewal, isRenewalOrSessionOpen, isSheddable } from '../../../wire/operations/write-priority.ts';
+import { type WriteScope, writeScopeOf } from '../../../wire/operations/write-scope.ts';
 
 export interface WriteId {
   readonly session: bigint;
@@ -18,7 +20,7 @@ export interface WriteId {
 
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type RequestPayload =
-  | { readonly kind: 'write'; readonly operation: Bytes }
+  | { readonly kind: 'write'; readonly operation: Bytes; readonly scope: WriteScope }
   /**
    * An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless.
    */
@@ -42,6 +44,10 @@ export type RequestPayload =
    */
   | { readonly kind: 'connect' };
 
+export function writePayload(operation: Operation): RequestPayload {
+  return { kind: 'write', operation: encodeOperation(operation), scope: writeScopeOf(operation) };
+}
+
 /** Returns the request that asks for the outcome of a write. */
 export function resolvePayload(write: WriteId): RequestPayload {
   return { kind: 'repeat', operation: encodeOperation({ type: 'resolve', ...write }), resolves: write };
@@ -62,8 +68,12 @@ const KEY_OVERHEAD_BYTES = 5;
 /** Returns an upper bound of the request's size in a frame, in bytes. */
 export function payloadSizeUpperBound(payload: RequestPayload): number {
   if (payload.kind === 'connect') return 0;
-  const payloadBytes = payload.kind === 'read' ? bytesOfQuery(payload.query) : payload.operation.length;
-  return MESSAGE_OVERHEAD_BYTES + payloadBytes;
+  if (payload.kind === 'read') return MESSAGE_OVERHEAD_BYTES + bytesOfQuery(payload.query);
+  return writeSizeUpperBound(payload.operation);
+}
+
+export function writeSizeUpperBound(operation: Bytes): number {
+  return MESSAGE_OVERHEAD_BYTES + operation.length;
 }
 
 function bytesOfQuery(query: AnyQuery): number {

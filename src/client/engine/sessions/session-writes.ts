@@ -53,14 +53,16 @@ export function resumeUnknownWrite(request: PendingRequest, manager: SessionMana
  * - `renumber`: the write was not applied. Retry it with a new sequence number.
  * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so
  *   that the cluster can deduplicate the attempts.
+ * - `reorder`: the write arrived before a predecessor. Retry it behind that write (write-order.ts).
  */
 export function decideRetry(
   request: PendingRequest,
   { response }: WriteResponseMessage,
   manager: SessionManager | null,
-): 'final' | 'renumber' | 'later' {
+): 'final' | 'renumber' | 'later' | 'reorder' {
   const { slot } = request;
   if (slot === null || response.type !== 'failure') return 'final';
+  if (response.failure.code === 'OUT_OF_ORDER') return 'reorder';
   if (response.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.shrinkWindow();
     if (request.outcomeUnknown) return 'later';
@@ -83,8 +85,17 @@ export function releaseSequence(request: PendingRequest): void {
   request.slot = null;
 }
 
+/**
+ * Whether the predecessor has given up the sequence number that the write's attempts name. None of them can
+ * then be executed, so the write can take a new number after that of its predecessor.
+ */
+export function hasLostPredecessor({ slot }: PendingRequest, { slot: earlier }: PendingRequest): boolean {
+  return slot !== null && (earlier?.session !== slot.session || earlier.sequence > slot.sequence);
+}
+
 /** Records in the session that a request has received its final response. */
 export function settleSequence({ slot, payload }: PendingRequest, { response }: WriteResponseMessage): void {
+  if (response.type !== 'failure') slot?.succeeded();
   // A failure of `resolve` says nothing about the outcome of its write.
   if (payload.kind === 'repeat' && response.type === 'failure') slot?.unknown();
   else slot?.settled(responseBytes(response));

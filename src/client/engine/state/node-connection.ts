@@ -17,6 +17,7 @@ import {
   CONGESTED_AFTER_MS,
   DEAD_TIMEOUT_MS,
   MAX_FIRST_UPLOAD_BYTES,
+  MAX_IN_FLIGHT_WRITES,
   MAX_LINK_BYTES,
   MAX_PING_INTERVAL_MS,
   MEASURING_PING_INTERVAL_MS,
@@ -103,6 +104,8 @@ export class NodeConnection {
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
+  /** How many of the requests in flight are writes of the application. */
+  #writeCount = 0;
   /**
    * How many of the requests in flight are renewals, and when the response to the most urgent one is late.
    */
@@ -187,8 +190,17 @@ export class NodeConnection {
     return this.inFlight === this.#renewalCount || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
   }
 
+  /**
+   * Whether this write has to wait for other writes, so that reads may pass it. If only reads were in its way,
+   * more of them could starve it.
+   */
+  isFullOfWrites(write: ConnectionRequest): boolean {
+    return this.#writeCount >= MAX_IN_FLIGHT_WRITES || (this.#writeCount > 0 && !this.canAccept(write));
+  }
+
   add(request: ConnectionRequest, sentAt: Millis): void {
     this.inFlight += 1;
+    if (request.payload.kind === 'write') this.#writeCount += 1;
     this.#lastSentAt = sentAt;
     this.#bytes += request.bytes;
     request.phase = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
@@ -226,6 +238,7 @@ export class NodeConnection {
   /** Removes a request from this connection's counts of requests and bytes in flight. */
   release(request: ConnectionRequest): void {
     this.inFlight -= 1;
+    if (request.payload.kind === 'write') this.#writeCount -= 1;
     this.#bytes -= request.bytes;
     if (this.#renewalCount === 0 || !isRenewalRequest(request.payload)) return;
     this.#renewalCount -= 1;

@@ -15,7 +15,7 @@ import { isWrite } from '../rules/request-payload.ts';
 import { MAX_WAITING_BYTES, OVERLOADED_RETRY_DELAY_MS } from '../rules/timeouts-and-limits.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
-import type { PendingRequest } from './request.ts';
+import { hasUnknownAttempt, type PendingRequest } from './request.ts';
 
 /**
  * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the
@@ -99,7 +99,7 @@ function describeAbort(reason: unknown): string {
  * whose earlier attempt may have been applied. It is `not-applied` for all other requests.
  */
 export function currentFailureOutcome(request: PendingRequest): Outcome {
-  return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight')
+  return isWrite(request) && (hasUnknownAttempt(request) || request.phase.at === 'inFlight')
     ? 'unknown'
     : 'not-applied';
 }
@@ -109,20 +109,9 @@ export function currentFailureOutcome(request: PendingRequest): Outcome {
  * effect.
  */
 export function withAmbiguousOutcome(request: PendingRequest, error: QuorateError): QuorateError {
-  if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
+  if (!hasUnknownAttempt(request) || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
-}
-
-/**
- * Returns the error for a write that is not retried, because a later write to the same key may have been
- * applied and the retry would undo it.
- */
-export function staleRetryError({ bestError }: PendingRequest): QuorateError {
-  const why = bestError?.message ?? 'too many unacknowledged responses in the session';
-  const message = `${why}; not retried because a later write may have changed the key`;
-  const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
-  return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
 }
 
 export function withOperationId(error: QuorateError, operation: string): QuorateError {

@@ -10,23 +10,21 @@
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no
  * definite response (`outcomeUnknown`).
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
 import type {
-  Bytes,
   ClientMessage,
   RequestId,
   Revision,
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
-import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { peekKey } from '../../../wire/operations/header.ts';
-import { toLatin1 } from '../../../wire/operations/txn-check.ts';
+import { prependSessionPrefix } from '../../../wire/operations/session-prefix.ts';
+import type { ScopePart } from '../../../wire/operations/write-scope.ts';
 import { payloadSizeUpperBound, type RequestPayload } from '../rules/request-payload.ts';
 import { type NodeConnection, QUEUED, type RequestPhase } from './node-connection.ts';
 import type { WriteSequence } from './sequence-window.ts';
 
-type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 export type WriteResponseMessage = Extract<ServerMessage, { type: 'writeResponse' }>;
 export type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 export type ReadResponse = Extract<ServerMessage, { type: 'readResponse' }>;
@@ -50,6 +48,26 @@ export type ResultReceiver = PromiseCallbacks | ((settlement: RequestResult) => 
 
 interface RequestList {
   remove(request: PendingRequest): void;
+}
+
+/** A write's place among the writes that name the same key, range or lease (write-order.ts). */
+export interface WritePlace {
+  readonly write: PendingRequest;
+  readonly part: ScopePart;
+  /** `part` in a form that a Map compares by value. */
+  readonly name: string | bigint;
+  before: WritePlace | null;
+}
+
+interface WritePosition {
+  /** One for each part of the write's scope. */
+  readonly places: readonly WritePlace[];
+  /** The newest earlier place of each key, range and lease that the write's scope overlaps. */
+  readonly follows: readonly WritePlace[];
+  /** The round in which the write was last sent (`WriteOrder.beginRound`). */
+  round: number;
+  /** Whether a write that only deletes keys follows this one. */
+  precedesDeletion: boolean;
 }
 
 export interface PendingRequest {
@@ -92,32 +110,8 @@ export interface PendingRequest {
   slot: WriteSequence | null;
   /** The most informative error of all attempts so far. It is reported if the request times out. */
   bestError: QuorateError | null;
-  /**
-   * The key that the request writes; null if it does not write a single key. Undefined until `writtenKeyOf`
-   * computes it.
-   */
-  key: string | null | undefined;
-  /**
-   * The serial number of this request's latest attempt. The client numbers all attempts of all requests in
-   * the order in which it sends them. 0 if the request was never sent.
-   */
-  sendNumber: number;
-  /**
-   * Identifies the writes that can make a retry of this write unsafe: those whose `sendNumber` is above
-   * this value. If one of them changes the same key first, the retry would undo that change
-   * (stale-retry-guard.ts). It is set when this write is rejected or its outcome becomes unknown, and only
-   * for a write to one known key. Otherwise it is null.
-   */
-  staleAfter: number | null;
-  /**
-   * True if a later write to the same key may have been applied, so this write must not be retried
-   * (stale-retry-guard.ts).
-   */
-  isSuperseded: boolean;
-  /**
-   * A later write to the same key that is in flight. Its response decides whether this write may be retried.
-   */
-  waitsFor: PendingRequest | null;
+  /** The write's position in the call order. Null until it reaches the front of the send queue. */
+  position: WritePosition | null;
   /** A serial number, assigned when the request is first queued. */
   arrival: number;
   /**
@@ -163,11 +157,7 @@ export function newRequest(
     outcomeUnknown: false,
     slot: null,
     bestError: null,
-    key: undefined,
-    sendNumber: 0,
-    staleAfter: null,
-    isSuperseded: false,
-    waitsFor: null,
+    position: null,
     arrival: 0,
     retriedBehind: null,
     rank: 0,
@@ -197,46 +187,44 @@ export function settleCallerPromise(settlement: RequestResult): void {
   else receiver.reject(settlement.error, settlement.node);
 }
 
-/**
- * Returns the key that the request writes; null unless it writes a single key. The result is cached in the
- * request.
- */
-export function writtenKeyOf(request: PendingRequest): string | null {
-  if (request.key === undefined) {
-    const key = request.payload.kind === 'write' ? peekKey(request.payload.operation) : null;
-    request.key = key === null ? null : toLatin1(key);
-  }
-  return request.key;
-}
-
 /** Whether repeating the request could apply it twice. */
 export function mayApplyTwice(request: PendingRequest): boolean {
   return request.payload.kind === 'write' && request.slot === null;
 }
 
-export function toClientMessage(request: PendingRequest, timeoutMs: number): ClientMessage {
-  const { id, payload } = request;
-  if (payload.kind === 'connect') throw new Error('cannot send a connect call');
-  if (payload.kind === 'repeat' && payload.acknowledges !== undefined) {
-    const { session, sequence } = payload.acknowledges;
-    const operation = prependSessionAck(1, payload.operation);
-    return { type: 'write', id, timeoutMs, session, sequence: sequence + 1, operation };
-  }
-  if (payload.kind !== 'read') {
-    return { type: 'write', id, timeoutMs, ...sessionFields(request.slot, payload.operation) };
-  }
-  const { level, minRevision, query } = payload;
-  return { type: 'read', id, timeoutMs, level, minRevision, query };
+/** Whether an earlier attempt of this write may take effect. It cannot if its number was released. */
+export function hasUnknownAttempt(request: PendingRequest): boolean {
+  return request.outcomeUnknown && !mayApplyTwice(request);
 }
 
-function sessionFields(
-  slot: WriteSequence | null,
-  operation: Bytes,
-): Pick<WriteMessage, 'session' | 'sequence' | 'operation'> {
-  if (slot === null) return { session: 0n, sequence: 0, operation };
+/** `predecessors` must be in the request's session. */
+export function toClientMessage(
+  { id, payload, slot }: PendingRequest,
+  timeoutMs: number,
+  predecessors: readonly PendingRequest[] = [],
+): ClientMessage {
+  if (payload.kind === 'connect') throw new Error('cannot send a connect call');
+  if (payload.kind === 'read') {
+    const { level, minRevision, query } = payload;
+    return { type: 'read', id, timeoutMs, level, minRevision, query };
+  }
+  if (payload.kind === 'repeat' && payload.acknowledges !== undefined) {
+    const { session, sequence } = payload.acknowledges;
+    const operation = prependSessionPrefix({ ackDistance: 1 }, payload.operation);
+    return { type: 'write', id, timeoutMs, session, sequence: sequence + 1, operation };
+  }
+  if (slot === null) {
+    return { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: payload.operation };
+  }
   const { session, sequence } = slot;
-  const back = slot.ackOffset();
-  return { session, sequence, operation: back === null ? operation : prependSessionAck(back, operation) };
+  const order = payload.kind === 'write' ? slot.orderAfter(predecessors.map(sequenceOf)) : undefined;
+  const operation = prependSessionPrefix({ ackDistance: slot.ackOffset(), order }, payload.operation);
+  return { type: 'write', id, timeoutMs, session, sequence, operation };
+}
+
+function sequenceOf({ slot }: PendingRequest): number {
+  invariant(slot !== null, 'a write must not be sent behind a predecessor that has no sequence number');
+  return slot.sequence;
 }
 
 const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'historical', 'txn']);

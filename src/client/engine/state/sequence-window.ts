@@ -9,9 +9,11 @@
  * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its
  * outcome. There are two exceptions. If the session runs out of sequence numbers, the oldest such write is
  * acknowledged. If the cluster stores too many responses, those before the rejected write are acknowledged.
- * Their outcomes can then no longer be looked up.
+ * Their outcomes can then no longer be looked up. Later writes cancel such a write, so that it cannot take
+ * effect after them (WRITE-5).
  */
 import type { Millis } from '../../../base/clock.ts';
+import type { RequestOrder } from '../../../wire/operations/session-prefix.ts';
 import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_IN_FLIGHT_WRITES } from '../rules/timeouts-and-limits.ts';
 
 export class SequenceWindow {
@@ -25,6 +27,8 @@ export class SequenceWindow {
   readonly #settled = new Map<number, number>();
   /** The writes that failed with outcome `unknown`, each with the value of `#sendCount` at that time. */
   readonly #unknown = new Map<number, number>();
+  /** The writes that failed with outcome `unknown`, until a write that cancels them has succeeded. */
+  readonly #uncanceled = new Set<number>();
   #sendCount = 0;
   /**
    * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many
@@ -110,7 +114,20 @@ export class SequenceWindow {
    * Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`.
    */
   unknown(sequence: number): void {
-    if (sequence > this.#through) this.#unknown.set(sequence, this.#sendCount);
+    if (sequence <= this.#through) return;
+    this.#unknown.set(sequence, this.#sendCount);
+    this.#uncanceled.add(sequence);
+  }
+
+  /** Returns the failed writes that the write numbered `sequence` must cancel. */
+  uncanceledBefore(sequence: number): readonly number[] {
+    if (this.#uncanceled.size === 0) return [];
+    for (const failed of this.#uncanceled) if (failed <= this.#through) this.#uncanceled.delete(failed);
+    return [...this.#uncanceled].filter((failed) => failed < sequence);
+  }
+
+  confirmCanceled(sequences: readonly number[]): void {
+    for (const sequence of sequences) this.#uncanceled.delete(sequence);
   }
 
   /**
@@ -184,6 +201,8 @@ export class WriteSequence {
   readonly sequence: number;
   readonly #sequences: SequenceWindow;
   #sendNumber = 0;
+  /** What the first attempt cancels. Later attempts may cancel more, but any attempt may be the executed one. */
+  #canceled: readonly number[] | null = null;
 
   constructor(sequences: SequenceWindow, sequence: number) {
     this.#sequences = sequences;
@@ -201,6 +220,22 @@ export class WriteSequence {
    */
   ackOffset(): number | null {
     return this.#sequences.ackOffset(this.sequence);
+  }
+
+  /** Returns the order to send with this write; undefined if it neither follows nor cancels a write. */
+  orderAfter(predecessors: readonly number[]): RequestOrder | undefined {
+    const canceled = this.#sequences.uncanceledBefore(this.sequence);
+    this.#canceled ??= canceled;
+    if (predecessors.length + canceled.length === 0) return undefined;
+    return {
+      predecessors: predecessors.map((sequence) => this.sequence - sequence),
+      canceled: canceled.map((sequence) => this.sequence - sequence),
+    };
+  }
+
+  /** Records that this write has succeeded, and so has canceled the failed writes that it names. */
+  succeeded(): void {
+    this.#sequences.confirmCanceled(this.#canceled ?? []);
   }
 
   get isOldest(): boolean {

@@ -16,8 +16,8 @@ import { type FieldTypes, featureLevelOf, SPECS } from '../../../ops/index.ts';
 import { isMetadata, QUERY_SPECS } from '../../../ops/queries.ts';
 import { MAX_KEYS_PER_READ } from '../../../wire/defaults.ts';
 import { limitedPartOfBound } from '../../../wire/keys/ranges.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { checkValueSize } from '../../../wire/operations/decode-result.ts';
+import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { checkTxn, checkTxnSize } from '../../../wire/operations/txn-check.ts';
 import { releaseForFeatureLevel } from '../../../wire/versions.ts';
 import type { NodeLimits } from '../../config/settings.ts';
@@ -58,12 +58,15 @@ export function checkWriteRequest(
   level: number,
   auth: { readonly access: AccessState; readonly sender: SenderIdentity } | null = null,
 ): RequestRejection | null {
-  const decoded = decodeOperationWithAck(request.operation, limits);
+  const decoded = decodePrefixedOperation(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1) {
     return invalidArgument('session sequence numbers start at 1');
   }
-  const { operation } = decoded.value;
+  const { operation, order } = decoded.value;
+  if (request.session === 0n && order !== undefined) {
+    return invalidArgument('only a write in a session can follow or cancel other writes');
+  }
   const permissions = auth?.access.permissionsOf(auth.sender) ?? null;
   const denial = permissions === null ? null : permissions.check(requiredPermissions(operation));
   return auth === null || denial === null

@@ -63,6 +63,7 @@ import type { WritePath } from '../writes/write-path.ts';
 import { AdmissionControl } from './admission.ts';
 import { notMemberRejection, respondToHello } from './handshake.ts';
 import type { MemberDirectory } from './member-directory.ts';
+import { RejectedWrites } from './rejected-writes.ts';
 import { RequestAuditor } from './request-auditor.ts';
 
 /**
@@ -81,6 +82,7 @@ const BACK_TO_BACK_MS = 1_000;
 const LEADER_LOSS_DELAY_PER_CLIENT_MS = 0.5;
 const MAX_LEADER_LOSS_DELAY_MS = 1_000;
 
+const PREDECESSOR_REJECTED = 'this node has rejected a predecessor of the write';
 const AUDIT_BACKLOG_MESSAGE =
   "too many administrative actions are waiting for the audit log; try again, and check this node's disk if the problem persists";
 
@@ -127,6 +129,7 @@ interface ConnectedClient extends RequestOrigin {
   name: string;
   reads: number;
   writes: number;
+  readonly rejectedWrites: RejectedWrites;
   readonly address: string | undefined;
   /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
@@ -264,6 +267,7 @@ export class ClientConnections {
       name: '',
       reads: 0,
       writes: 0,
+      rejectedWrites: new RejectedWrites(),
     });
     const denial = this.#machine.access.permissionsOf({ principal, credential })?.check(SOME_WRITE);
     if (!denial) this.#writers.add(connection);
@@ -362,10 +366,13 @@ export class ClientConnections {
           this.#completeHandshake(client, message, now);
           break;
         }
-        case 'write':
+        case 'write': {
           client.writes += 1;
           this.#handleWrite(client, message, leaderless, now);
+          const isAdmitted = this.#isInFlight(connection, message.id);
+          client.rejectedWrites.record(message.sequence, isAdmitted ? 'admitted' : 'rejected');
           break;
+        }
         case 'read':
           client.reads += 1;
           this.#handleRead(client, message, leaderless, now);
@@ -437,13 +444,16 @@ export class ClientConnections {
       this.#meters.recordWriteFailure('NO_QUORUM');
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
+    if (sender.rejectedWrites.hasPredecessorOf(message.sequence, message.operation)) {
+      return this.#sendFailure(connection, message.id, 'OUT_OF_ORDER', PREDECESSOR_REJECTED, 'not-applied');
+    }
     const request = toWriteRequest(sender, message, now, allowedDelayMs(sender, message, now));
     const hasAuditRoom = this.#audit?.trackWrite(request, sender) ?? true;
     if (!hasAuditRoom) {
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
     }
     this.#addOpenRequest(request);
-    this.#writes.admit(request);
+    this.#writes.route(request);
   }
 
   #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {

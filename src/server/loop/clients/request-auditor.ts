@@ -26,8 +26,8 @@ import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 import { errorFromFailure } from '../../../wire/failure-to-error.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
+import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { CONSOLE_CLIENT_NAME } from '../../../wire/versions.ts';
 import { describeChanges } from '../../access/authorization/change-descriptions.ts';
 import { formatKeyRange } from '../../config/key-patterns.ts';
@@ -304,7 +304,7 @@ function isDenial(code: string): code is 'PERMISSION_DENIED' | 'UNAUTHENTICATED'
 }
 
 function decodeWrite({ operation }: WriteRequest): Operation {
-  const decoded = decodeOperationWithAck(operation, NO_SIZE_LIMITS);
+  const decoded = decodePrefixedOperation(operation, NO_SIZE_LIMITS);
   if (!decoded.ok) throw new Error(`failed to decode a validated write: ${decoded.message}`);
   return decoded.value.operation;
 }

@@ -56,8 +56,6 @@ export interface WriteRequest extends ClientRequestBase {
    * that out.
    */
   mayApply: boolean;
-  /** The position among this node's writes in order of arrival, from `WritePath.admit`. */
-  arrival: number;
   /** How long the client can wait for the leader to batch this renewal; 0 for other writes. */
   readonly maxDelayMs: Millis;
 }
@@ -100,7 +98,6 @@ export function toWriteRequest(
     sequence: message.sequence,
     operation: message.operation,
     mayApply: false,
-    arrival: 0,
     maxDelayMs,
   };
 }

@@ -29,11 +29,7 @@ interface EntryWaiters {
 
 export interface AppendedWritesCallbacks {
   respond(request: WriteRequest, term: Term, response: OperationResponse): void;
-  /**
-   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called,
-   * possibly with an empty list, when the first entry of a term is applied. All writes from earlier terms are
-   * then decided, so newer writes that waited for them may proceed.
-   */
+  /** Called with writes whose entries can never be committed, so that they may be proposed again. */
   lost(requests: readonly WriteRequest[]): void;
   /**
    * Called if the leader reports a write's log position only after this node has begun to apply that entry.
@@ -54,8 +50,6 @@ export class AppendedWrites {
    * the responses even if a faulty peer claims to have assigned the same index and term.
    */
   readonly #byIndex = new SequenceMap<EntryWaiters[]>();
-  /** A lower bound for the terms of all waiting writes. */
-  #oldestTerm: Term = 0;
   /** The term of the last applied entry. */
   #appliedTerm: Term = 0;
   /** The entry that is being applied or was applied last, and the requests that wait for it. */
@@ -71,18 +65,10 @@ export class AppendedWrites {
     this.#callbacks = callbacks;
   }
 
-  /**
-   * Whether a write from a term before `term` may still be undecided, and so may have to be proposed again.
-   */
-  hasOlderThan(term: Term): boolean {
-    return this.#byIndex.size > 0 && this.#oldestTerm < term;
-  }
-
   /** Makes a write wait for its entry, unless the entries that are already applied decide its outcome. */
   add(request: WriteRequest, term: Term, index: LogIndex, ordinal: number, by: MemberId | null): void {
     if (index <= this.#current.index) return this.#callbacks.missed(request);
     if (term < this.#current.term) return this.#callbacks.lost([request]);
-    this.#oldestTerm = this.#byIndex.size === 0 ? term : Math.min(this.#oldestTerm, term);
     const groups = this.#byIndex.get(index) ?? [];
     if (groups.length === 0) this.#byIndex.set(index, groups);
     const group = groups.find((other) => other.term === term && other.by === by);
@@ -143,7 +129,7 @@ export class AppendedWrites {
     this.#appliedTerm = term;
     const overwritten = this.#takeOverwrittenAt(index, term);
     const ofOlderTerms = isFirstOfTerm ? this.#takeOlderThan(term) : [];
-    if (isFirstOfTerm || overwritten.length > 0) this.#callbacks.lost([...overwritten, ...ofOlderTerms]);
+    if (overwritten.length + ofOlderTerms.length > 0) this.#callbacks.lost([...overwritten, ...ofOlderTerms]);
   }
 
   /**
@@ -170,7 +156,6 @@ export class AppendedWrites {
       if (left.length === 0) this.#byIndex.delete(index);
       else this.#byIndex.set(index, left);
     }
-    this.#oldestTerm = Math.max(this.#oldestTerm, term);
     return requestsOf(older);
   }
 

@@ -19,7 +19,6 @@ import { isWrite } from '../../../ops/index.ts';
 import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import { type EncodedRequest, maxEncodedRequestBytes, NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import {
   FLAG_RANGE,
   isBlindPut,
@@ -27,6 +26,7 @@ import {
   peekOperationSpec,
   peekOperationType,
 } from '../../../wire/operations/header.ts';
+import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
@@ -78,7 +78,7 @@ export function estimateRequestKeyCount(
 ): number {
   const replayKeys = session === 0n ? 0 : machine.estimateReplayKeyCount(session, sequence);
   const decoded =
-    isBlindPut(operation) || isRenewal(operation) ? null : decodeOperationWithAck(operation, NO_SIZE_LIMITS);
+    isBlindPut(operation) || isRenewal(operation) ? null : decodePrefixedOperation(operation, NO_SIZE_LIMITS);
   const keys = decoded?.ok
     ? machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS, extraRangeKeys)
     : 0;
@@ -95,7 +95,7 @@ export function mayAffectManyKeys(operation: Bytes): boolean {
       peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.deletesUnnamedKeys === true
     );
   }
-  const decoded = decodeOperationWithAck(operation, NO_SIZE_LIMITS);
+  const decoded = decodePrefixedOperation(operation, NO_SIZE_LIMITS);
   return decoded.ok && hasRange(decoded.value.operation);
 }
 

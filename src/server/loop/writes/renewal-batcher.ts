@@ -19,7 +19,7 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
@@ -83,7 +83,7 @@ export class RenewalBatcher {
    */
   #allowedDelayMs(encoded: Uint8Array, maxDelayMs: Millis): Millis {
     const decoded =
-      encoded.length > MAX_INSPECTED_BYTES ? null : decodeOperationWithAck(encoded, NO_SIZE_LIMITS);
+      encoded.length > MAX_INSPECTED_BYTES ? null : decodePrefixedOperation(encoded, NO_SIZE_LIMITS);
     const operation = decoded?.ok === true ? decoded.value.operation : null;
     if (operation?.type !== 'leaseRenew' && operation?.type !== 'sessionRenew') return URGENT_INTERVAL_MS;
     const { machine, clock } = this.#parts;

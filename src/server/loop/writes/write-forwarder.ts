@@ -143,13 +143,6 @@ export class WriteForwarder {
     return sent === undefined || sent.peer !== peer ? null : this.#close(batch, sent);
   }
 
-  /** Returns the open writes that were forwarded to another peer, which has not acknowledged them. */
-  pendingAtOthersThan(peer: MemberId): readonly WriteRequest[] {
-    return this.#batches
-      .entries()
-      .flatMap(([, sent]) => (sent.peer === peer ? [] : sent.requests.filter(({ settled }) => !settled)));
-  }
-
   /** Closes the pending batches of a disconnected peer, and returns their writes. */
   abandonBatches(peer: MemberId): readonly WriteRequest[] {
     return this.#batches

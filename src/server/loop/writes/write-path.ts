@@ -12,6 +12,9 @@
  * If an entry of another term took the write's position, the write is known to be lost, and routing it again
  * is safe. If the leader disconnects before it reports a position, the write may or may not be in the log,
  * and the client gets the outcome `unknown` (Raft dissertation, section 6.3).
+ *
+ * A write that is held or routed again may be overtaken. The state machine restores the order that a client
+ * needs (kv/sessions/session-operations.ts).
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -44,8 +47,6 @@ import { WriteForwarder } from './write-forwarder.ts';
 const OVERLOADED = 'the leader has too many uncommitted writes';
 const POSITION_TOO_LATE = 'the log entry was applied before the leader acknowledged the forwarded write';
 const POSITION_WRONG = 'the leader returned an out-of-range write position';
-const LEADER_REPLACED = 'the leader was replaced before it acknowledged the forwarded write';
-const OVERTAKEN = 'the leader rejected the write while it tried to transfer leadership';
 const STALE_LINK = 'the leader may have closed its connection while this process was paused';
 
 /** Peers close a connection that is silent for this many heartbeats (transport/peers/link-tuning.ts). */
@@ -85,13 +86,12 @@ export class WritePath {
   readonly #renewals: RenewalBatcher;
   /** The held writes, which can be neither proposed nor forwarded at present. */
   readonly #waiting = new RequestQueue<WriteRequest>();
-  /** Set while a rejected write waits for its retry. Later writes wait too, so that none overtakes it. */
+  /** Set while a rejected write waits for its retry. */
   readonly #retryTimer: Timer;
   /** Set while no write is forwarded, because this process has just resumed (`onPaused`). */
   readonly #resumeTimer: Timer;
   /** The time of the last `flush`, which every turn calls. Infinity before the first turn. */
   #flushedAt: Millis = Number.POSITIVE_INFINITY;
-  #arrivals = 0;
   #nextRef: RequestRef = 1;
   /**
    * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
@@ -141,24 +141,14 @@ export class WritePath {
     );
   }
 
-  /** Accepts a new write of one of this node's clients. */
-  admit(request: WriteRequest): void {
-    request.arrival = this.#arrivals++;
-    this.#route(request);
-  }
-
   /**
-   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is
-   * possible. Every earlier attempt must be known to have failed, or the write could be applied twice.
+   * Queues a client's write as a proposal if this node leads, forwards it to the leader, or holds it until
+   * either is possible. Every earlier attempt must be known to have failed, or it could be applied twice.
    */
-  #route(request: WriteRequest): void {
+  route(request: WriteRequest): void {
     if (request.settled) return;
     invariant(!request.mayApply, 'a write that may still take effect must not be routed again');
-    if (this.#hasOlderTermWrites) {
-      this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
-    } else if (this.#retryTimer.at !== NEVER) {
-      this.#holdWrite(request, 'a rejected write must be retried first');
-    } else if (this.#view.isLeader) {
+    if (this.#view.isLeader) {
       this.#enqueueProposal(
         this.#longWrites.toProposal({ type: 'client', request }, request),
         request.maxDelayMs,
@@ -178,15 +168,6 @@ export class WritePath {
   #holdWrite(request: WriteRequest, reason: string): void {
     if (this.#waiting.length === 0) this.#deps.explain?.({ about: 'writes' }, `writes blocked: ${reason}`);
     this.#waiting.push(request);
-  }
-
-  /**
-   * Whether new writes must wait to preserve the order of writes. A pending write from an earlier term may
-   * turn out to be lost, and must then be proposed again before newer writes. The wait ends when an entry of
-   * the current term is applied.
-   */
-  get #hasOlderTermWrites(): boolean {
-    return this.appended.hasOlderThan(this.#view.term);
   }
 
   /**
@@ -225,18 +206,8 @@ export class WritePath {
     for (const request of this.#forwarding.takeWaiting()) this.#holdWrite(request, STALE_LINK);
   }
 
-  /**
-   * Routes the held writes again, including the renewals that this node has batched as the leader.
-   *
-   * Later writes may now overtake those that a former leader has not acknowledged. The SDK must learn that
-   * before they succeed, or its retry could undo them (WRITE-5). A write without a session keeps waiting,
-   * because its client could not retry it.
-   */
+  /** Routes the held writes again, including the renewals that this node has batched as the leader. */
   onLeadershipChanged(): void {
-    const { leader } = this.#view;
-    for (const request of leader === null ? [] : this.#forwarding.pendingAtOthersThan(leader)) {
-      if (request.session !== 0n) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', LEADER_REPLACED);
-    }
     this.#renewals.release();
     this.routeWaiting();
   }
@@ -246,9 +217,7 @@ export class WritePath {
    */
   routeWaiting(): void {
     this.#retryTimer.at = NEVER;
-    // A rejected or lost write may have been held after later ones.
-    const held = this.#waiting.takeAll().toSorted((a, b) => a.arrival - b.arrival);
-    for (const request of held) this.#route(request);
+    for (const request of this.#waiting.takeAll()) this.route(request);
   }
 
   /**
@@ -293,7 +262,7 @@ export class WritePath {
   }
 
   #flushForwarded(now: Millis): void {
-    const leader = this.#hasOlderTermWrites ? null : this.#view.reachableLeader;
+    const leader = this.#view.reachableLeader;
     if (leader !== null) return this.#forwarding.send(leader);
     for (const request of this.#forwarding.takeWaiting()) {
       this.#retryLater(request, now, 'the leader is not connected');
@@ -376,29 +345,20 @@ export class WritePath {
     this.appended.add(request, term, index, ordinal, by);
   }
 
-  /**
-   * Routes lost writes again, ahead of newer writes that are waiting. A write is lost if its entry can never
-   * commit.
-   */
+  /** Routes lost writes again. A write is lost if its entry can never commit. */
   #retryLost(requests: readonly WriteRequest[]): void {
-    if (requests.length > 0) {
-      const text = `retrying ${requests.length} writes: another leader overwrote their log entries`;
-      this.#deps.explain?.({ about: 'writes' }, text);
-    }
+    const text = `retrying ${requests.length} writes: another leader overwrote their log entries`;
+    this.#deps.explain?.({ about: 'writes' }, text);
     for (const request of requests) {
       request.mayApply = false;
-      this.#waiting.push(request);
+      this.route(request);
     }
-    this.routeWaiting();
   }
 
   /** Handles the leader's response to a batch that this node has forwarded. */
   onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
     const requests = this.#forwarding.completeBatch(peer, batch);
     if (requests === null) return;
-    if (this.#retryTimer.at !== NEVER) {
-      this.#failOvertakenWrites(requests.filter((_, slot) => results[slot]?.accepted === true));
-    }
     requests.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
@@ -415,7 +375,7 @@ export class WritePath {
         return this.#responses.failed(request, result.code, result.message, result.outcome);
       }
       if (peer === this.#view.leader) this.#retryLater(request, now, result.message);
-      else this.#route(request);
+      else this.route(request);
     });
   }
 
@@ -457,8 +417,8 @@ export class WritePath {
 
   /**
    * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A
-   * write of this node's own client is retried, ahead of that client's later writes. A forwarded write is
-   * rejected, so that the forwarding node retries it.
+   * write of this node's own client is retried. A forwarded write is rejected, so that the forwarding node
+   * retries it.
    */
   #rerouteOrReject(proposal: Proposal, now: Millis): void {
     if (proposal.origin.type === 'client') {
@@ -466,7 +426,7 @@ export class WritePath {
       if (this.#view.isLeader) {
         this.#retryLater(proposal.origin.request, now, 'leadership transfer in progress');
       } else {
-        this.#route(proposal.origin.request);
+        this.route(proposal.origin.request);
       }
     } else if (proposal.origin.type === 'peer') {
       this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
@@ -479,22 +439,6 @@ export class WritePath {
     if (request.settled) return;
     this.#holdWrite(request, reason);
     this.#retryTimer.runBy(now + this.#options.heartbeatMs);
-  }
-
-  /**
-   * Fails the held writes that an accepted write of the same client has overtaken. Only the SDK knows whether
-   * their retry would undo it (WRITE-5). A leader accepts writes again if its transfer of leadership fails.
-   */
-  #failOvertakenWrites(accepted: readonly WriteRequest[]): void {
-    if (accepted.length === 0) return;
-    const newest = new Map(accepted.map(({ connection, arrival }) => [connection, arrival]));
-    for (const request of this.#waiting.takeAll()) {
-      if (request.session !== 0n && request.arrival < (newest.get(request.connection) ?? 0)) {
-        this.#responses.failed(request, 'NO_QUORUM', OVERTAKEN, 'not-applied');
-      } else {
-        this.#waiting.push(request);
-      }
-    }
   }
 
   #failWithUnknownOutcome(request: WriteRequest, code: ErrorCode, message: string): void {

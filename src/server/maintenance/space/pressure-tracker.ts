@@ -22,11 +22,8 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { STORAGE_RESOURCE_KINDS, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import {
-  decodeOperationWithAck,
-  prependSessionAck,
-} from '../../../wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import { decodePrefixedOperation, prependSessionPrefix } from '../../../wire/operations/session-prefix.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
@@ -173,9 +170,9 @@ export class PressureTracker {
   /** Returns the request as it may enter the log now, or why it must not. */
   checkWrite(request: EncodedRequest): EncodedRequest | string {
     if (this.#rejection === null) return request;
-    const decoded = decodeOperationWithAck(request.operation, this.#limits);
+    const decoded = decodePrefixedOperation(request.operation, this.#limits);
     if (!decoded.ok) return request;
-    const { operation, ackDistance } = decoded.value;
+    const { operation } = decoded.value;
     if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases) {
       return `${this.#rejection}, and the reserve for new leases is exhausted`;
     }
@@ -184,11 +181,7 @@ export class PressureTracker {
     }
     const take = this.#machine.restrictQueueTake(operation, request.principal);
     if (take === null) return `${this.#rejection}, and the reserve for new queue workers is exhausted`;
-    const encoded = encodeOperation(take);
-    return {
-      ...request,
-      operation: ackDistance === null ? encoded : prependSessionAck(ackDistance, encoded),
-    };
+    return { ...request, operation: prependSessionPrefix(decoded.value, encodeOperation(take)) };
   }
 
   /**

@@ -2,6 +2,7 @@
  * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the
  * simulator's parts and checks all invariants, with no other faults than those of the test.
  */
+import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/state/open-watch.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
@@ -10,7 +11,6 @@ import type { ScrubSchedule } from '../../../../src/server/runtime/host/node-hos
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { HEALTHY_DISK, type LatencyRange } from '../../../simulator/disk/index.ts';
 import { Invariants } from '../../../simulator/invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../../simulator/invariants/model/invariant.ts';
@@ -279,7 +279,7 @@ export class LinkedCluster implements SimulationContext {
   /** The additional client sends a write, and does not wait for its response. */
   send(operation: Operation): void {
     this.kernel.expectMicrotasks();
-    this.#loader.call({ kind: 'write', operation: encodeOperation(operation) }, CALL).catch(this.kernel.fail);
+    this.#loader.call(writePayload(operation), CALL).catch(this.kernel.fail);
   }
 
   /** Sends a put from the additional client, and reports its latency. A failed put fails the run. */
@@ -303,8 +303,8 @@ export class LinkedCluster implements SimulationContext {
 
   async #putOne({ key, value }: Put, timeoutMs = CALL.timeoutMs): Promise<void> {
     const put = { type: 'put', conditions: [], returnPrevious: false } as const;
-    const operation = encodeOperation({ ...put, key: Buffer.from(key), value });
-    await this.#loader.call({ kind: 'write', operation }, { ...CALL, timeoutMs });
+    const write = writePayload({ ...put, key: Buffer.from(key), value });
+    await this.#loader.call(write, { ...CALL, timeoutMs });
   }
 
   /** From now on, no sync of the node's disk completes. */

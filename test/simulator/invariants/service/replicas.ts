@@ -122,8 +122,12 @@ function storedSequenceKeys(
     const isMarked = response.type === 'resolve' && response.resolution.type === 'never';
     return isMarked ? [`${operation.session}/${operation.sequence}`] : [];
   }
-  const isRejected = response.type === 'failure' && NOT_STORED.has(response.failure.code);
-  return session === 0n || operation.type in SESSION_MODELS || isRejected ? [] : [`${session}/${sequence}`];
+  const isStored = session !== 0n && !(operation.type in SESSION_MODELS) && !isRejectedBySession(response);
+  return isStored ? [`${session}/${sequence}`] : [];
+}
+
+export function isRejectedBySession(response: OperationResponse): boolean {
+  return response.type === 'failure' && NOT_STORED.has(response.failure.code);
 }
 
 /**
@@ -136,6 +140,7 @@ const NOT_STORED: ReadonlySet<string> = new Set([
   'SEQUENCE_ACKNOWLEDGED',
   'WRITE_CANCELED',
   'TOO_MANY_UNACKNOWLEDGED',
+  'OUT_OF_ORDER',
 ]);
 
 /**

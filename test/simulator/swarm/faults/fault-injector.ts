@@ -229,6 +229,7 @@ export class SimulatedFaultInjector {
       case 'expensive requests':
       case 'faulty minority':
       case 'paused clients':
+      case 'write order':
       case 'impaired nodes':
         return true;
     }

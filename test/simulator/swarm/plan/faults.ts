@@ -47,8 +47,10 @@ export type FaultSpec =
   | { readonly kind: 'expensive requests' }
   /** Lasting faults of a minority under one leader, in a run of their own (simulator/swarm/progress). */
   | { readonly kind: 'faulty minority' }
-  /** Frozen and sleeping clients, in a run of their own (simulator/swarm/pauses). */
+  /** Frozen and sleeping clients, in a run of their own (simulator/swarm/order). */
   | { readonly kind: 'paused clients' }
+  /** Writes that are not awaited, in a run of their own (simulator/swarm/order). */
+  | { readonly kind: 'write order' }
   /**
    * Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults
    * (generate-impairments.ts).
@@ -350,5 +352,6 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'expensive requests',
   'faulty minority',
   'paused clients',
+  'write order',
   'impaired nodes',
 ];

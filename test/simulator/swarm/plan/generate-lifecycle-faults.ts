@@ -26,6 +26,7 @@ const PERCENT_OF = [
   ['faulty minority', 15],
   // Runs only if `--faults` names it, so that it adds no time to the recorded seeds.
   ['paused clients', 0],
+  ['write order', 20],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -78,7 +79,8 @@ export function generateLifecycleFaults(
       kind === 'fleet' ||
       kind === 'expensive requests' ||
       kind === 'faulty minority' ||
-      kind === 'paused clients'
+      kind === 'paused clients' ||
+      kind === 'write order'
     ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }

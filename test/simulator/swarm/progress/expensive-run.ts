@@ -6,11 +6,10 @@
  * full-sized counterpart, and each turn takes virtual time.
  */
 import { invariant } from '../../../../src/base/assert.ts';
-import type { RequestPayload } from '../../../../src/client/engine/rules/request-payload.ts';
+import { type RequestPayload, writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import { STATE_LIMITS, type StateLimits } from '../../../../src/kv/cost/limits.ts';
 import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { ClientRuntime } from '../../workload/recording/client-runtime.ts';
@@ -77,7 +76,7 @@ export class ExpensiveRun extends ProgressScenario {
   /** Sends one put after another as a different principal for `LOAD_MS`, and checks their median latency. */
   async #checkPutLatency(): Promise<void> {
     const { kernel, operator } = this;
-    const put = { kind: 'write', operation: encodeOperation(putOf('other')) } as const;
+    const put = writePayload(putOf('other'));
     const latenciesMs: number[] = [];
     const untilMs = kernel.now() + LOAD_MS;
     while (kernel.now() < untilMs) {
@@ -94,7 +93,7 @@ export class ExpensiveRun extends ProgressScenario {
 
   async #fillRange(): Promise<void> {
     const puts = Array.from({ length: KEY_COUNT }, (_, i) =>
-      this.operator.sendUnrecorded({ kind: 'write', operation: encodeOperation(putOf(`x/${i}`)) }),
+      this.operator.sendUnrecorded(writePayload(putOf(`x/${i}`))),
     );
     invariant(!(await Promise.all(puts)).includes(null), 'the range must be filled');
   }
@@ -114,7 +113,7 @@ function transactionOf(comparisonCount: number, isWrite: boolean): RequestPayloa
   const when = Array.from({ length: comparisonCount }, () => compare);
   const txn = { type: 'txn', when, do: [], otherwise: [] } as const;
   return isWrite
-    ? { kind: 'write', operation: encodeOperation({ ...txn, do: [putOf('x/0')] }) }
+    ? writePayload({ ...txn, do: [putOf('x/0')] })
     : { kind: 'read', level: 'linearizable', minRevision: 0, query: txn };
 }
 

@@ -11,12 +11,12 @@
  */
 
 import { Db } from '../../../../src/client/db.ts';
+import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { StateLimits } from '../../../../src/kv/cost/limits.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../../src/wire/defaults.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { Availability } from '../../invariants/service/availability.ts';
 import { ABANDONED_TTL_MS, RENEWED_TTL_MS } from '../../invariants/service/impaired-leases.ts';
@@ -174,10 +174,10 @@ export abstract class ProgressScenario extends OperatorScenario {
   async #checkKeyExpiry(): Promise<void> {
     const key = bytes(EXPIRING_KEY);
     const put = { type: 'put', key, value: key, conditions: [], returnPrevious: false } as const;
-    const operation = encodeOperation({ ...put, ttlMs: ABANDONED_TTL_MS });
+    const write = writePayload({ ...put, ttlMs: ABANDONED_TTL_MS });
     while (!this.isOver) {
       await this.operator.pause(CHECK_INTERVAL_MS);
-      if ((await this.operator.sendUnrecorded({ kind: 'write', operation })) === null) continue;
+      if ((await this.operator.sendUnrecorded(write)) === null) continue;
       await this.awaitExpiry(
         KEY_EXPIRES,
         () => this.maxKeyLatenessMs,

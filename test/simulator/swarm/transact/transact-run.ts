@@ -3,13 +3,14 @@
  * keys. Meanwhile keys expire, the history is compacted, responses are lost, and nodes crash, sleep, are
  * isolated and lose their directory.
  */
+
 import { Db } from '../../../../src/client/db.ts';
+import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
 import type { Transaction } from '../../../../src/client/keyspace/transact.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
@@ -101,7 +102,7 @@ export class TransactRun extends OperatorScenario {
           do: [{ type: 'put', key, value: bytes(`raw ${draws.uint32()}`), ...plain }],
           otherwise: [{ type: 'delete', target: { start: key, end: null }, ...plain }],
         };
-    await this.operator.sendUnrecorded({ kind: 'write', operation: encodeOperation(operation) });
+    await this.operator.sendUnrecorded(writePayload(operation));
   }
 
   async #transact(db: Db): Promise<void> {

@@ -9,7 +9,7 @@
  *                                                └─► no response in time: recorded as unknown
  */
 
-import { resolvePayload } from '../../../../src/client/engine/rules/request-payload.ts';
+import { resolvePayload, writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../../src/client/engine/state/request.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { parseWriteId } from '../../../../src/client/requests/resolve-write.ts';
@@ -19,7 +19,6 @@ import { isBytes } from '../../../../src/wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { ReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
 import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
@@ -92,7 +91,7 @@ export class CallRecorder {
   ): Promise<ResponseMessage | null> {
     const work =
       request.type === 'write'
-        ? ({ kind: 'write', operation: encodeOperation(request.operation) } as const)
+        ? writePayload(request.operation)
         : ({
             kind: 'read',
             level: request.level,

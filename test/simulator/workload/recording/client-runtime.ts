@@ -3,11 +3,10 @@
  * record.
  */
 
-import type { RequestPayload } from '../../../../src/client/engine/rules/request-payload.ts';
+import { type RequestPayload, writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../../../../src/client/engine/state/request.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
-import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 
 export const CALL_TIMEOUT_MS = 3_000;
@@ -53,7 +52,7 @@ export class ClientRuntime {
  * response.
  */
 export function leaseGrantRequest(ttlMs: number): RequestPayload {
-  return { kind: 'write', operation: encodeOperation({ type: 'leaseGrant', id: 0n, ttlMs }) };
+  return writePayload({ type: 'leaseGrant', id: 0n, ttlMs });
 }
 
 /** Returns the lease id in the response to a grant; null if the grant was rejected or had no response. */

@@ -35,7 +35,7 @@ export interface SimulatedClientSettings {
   readonly cluster?: string;
 }
 
-type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal' | 'admit'>>;
+export type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal' | 'admit'>>;
 
 export class ClientHost implements HostProcess {
   readonly host: string;

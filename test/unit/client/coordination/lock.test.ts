@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
-import { decodeOperationWithAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { peekOperationType } from '../../../../src/wire/operations/header.ts';
+import { decodePrefixedOperation } from '../../../../src/wire/operations/session-prefix.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { failedResponse } from '../scripted-node.ts';
@@ -202,7 +202,7 @@ test('a lock request that is rejected with SESSION_NOT_OWNED is retried, and get
   store.node.script = {
     ...store.node.script,
     write: (message, to) => {
-      const decoded = decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
+      const decoded = decodePrefixedOperation(message.operation, DEFAULT_LIMITS);
       const isSequential = decoded.ok && hasSequentialPut(decoded.value.operation);
       if (isSequential) attempts += 1;
       if (!isSequential || attempts > 1) return write?.(message, to);

@@ -10,8 +10,8 @@ import type {
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { checkQuery, checkWriteRequest } from '../../../../src/server/access/authorization/request-checks.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
-import { prependSessionAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
+import { prependSessionPrefix } from '../../../../src/wire/operations/session-prefix.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
@@ -34,13 +34,21 @@ test('clients may grant and end leases and sessions, but only the leader may exp
   for (const type of ['leaseExpire', 'sessionExpire'] as const) {
     const expire = encodeOperation({ type, ids: [1n], term: 1 });
     expect(check(expire)).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(check(prependSessionAck(1, expire), 1n, 2)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(check(prependSessionPrefix({ ackDistance: 1 }, expire), 1n, 2)).toMatchObject({
+      code: 'INVALID_ARGUMENT',
+    });
   }
 });
 
 test('a request in a session has a sequence number, with or without an acknowledgement', () => {
   expect(check(INCREMENT, 7n, 1)).toBeNull();
-  expect(check(prependSessionAck(1, INCREMENT), 7n, 2)).toBeNull();
+  expect(check(prependSessionPrefix({ ackDistance: 1 }, INCREMENT), 7n, 2)).toBeNull();
+  const ordered = prependSessionPrefix(
+    { ackDistance: null, order: { predecessors: [1], canceled: [] } },
+    INCREMENT,
+  );
+  expect(check(ordered, 7n, 2)).toBeNull();
+  expect(check(ordered, 0n, 0)).toMatchObject({ code: 'INVALID_ARGUMENT' });
   expect(check(INCREMENT, 7n, 0)).toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 

@@ -67,7 +67,7 @@ class BusyNode {
       mayApply: false,
       settled: false,
     };
-    const request: WriteRequest = { kind: 'write', maxDelayMs: 0, arrival: head.id, ...head, ...body };
+    const request: WriteRequest = { kind: 'write', maxDelayMs: 0, ...head, ...body };
     this.table.add(request);
     this.queue.push(request);
     return true;

@@ -15,7 +15,6 @@ function write(id: number): WriteRequest {
     sequence: 0,
     operation: new Uint8Array(0),
     mayApply: true,
-    arrival: id,
     maxDelayMs: 0,
   };
 }
@@ -87,12 +86,10 @@ describe('pending writes whose log position is known', () => {
     appended.add(write(1), 1, 7, 0, null);
     appended.add(write(2), 1, 9, 0, null);
     appended.add(write(3), 2, 9, 0, asMemberId('n2'));
-    expect([1, 2, 3].map((term) => appended.hasOlderThan(term))).toEqual([false, true, true]);
     apply(appended, 5, 1, 0);
     expect(told).toEqual([]);
     apply(appended, 6, 2, 0);
     expect(told).toEqual(['1 lost', '2 lost']);
-    expect([2, 3].map((term) => appended.hasOlderThan(term))).toEqual([false, true]);
     appended.add(write(4), 1, 8, 0, asMemberId('n2'));
     apply(appended, 9, 2, 1);
     expect(told.slice(2)).toEqual(['4 lost', '3 answered 2 in term 2']);

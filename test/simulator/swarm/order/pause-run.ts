@@ -15,7 +15,8 @@ import type { SimulatedSocket } from '../../network/simulated-socket.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
-import { PauseInvariants } from './pause-invariants.ts';
+import { putOf } from './draw-write.ts';
+import { OrderInvariants } from './order-invariants.ts';
 import { PausingHost } from './pausing-host.ts';
 
 const NODE_COUNT = 3;
@@ -50,7 +51,7 @@ interface Client {
 }
 
 export class PauseRun extends OperatorScenario {
-  readonly #invariants = new PauseInvariants(() => this.kernel.now());
+  readonly #invariants = new OrderInvariants(() => this.kernel.now());
   readonly #situations = new Map<string, number>();
   readonly #outagePercent = this.draws.pick([0, 10]);
   /** Writes that start at or after this time must succeed. Infinite during an outage. */
@@ -81,7 +82,7 @@ export class PauseRun extends OperatorScenario {
     const clients = Array.from({ length: CLIENT_COUNT }, (_, i) => this.#connect(`c${i + 1}`));
     await Promise.all(clients.map((client) => this.#keepPausing(client)));
     await this.settle();
-    await this.until(() => this.#invariants.writes.every(({ outcome }) => outcome !== 'pending'));
+    await this.until(() => this.#invariants.writes.every(({ settled }) => settled !== null));
   }
 
   #connect(host: string): Client {
@@ -128,7 +129,7 @@ export class PauseRun extends OperatorScenario {
     this.note(() => `${host} pauses for ${forMs} ms (${kind})`);
     machine.pause(kind, forMs);
     const isWriting = this.#invariants.writes.some(
-      ({ key, outcome }) => outcome === 'pending' && key.startsWith(`${host}/`),
+      ({ client, settled }) => settled === null && client === host,
     );
     if (isWriting && forMs > SESSION_TTL_MS) {
       this.#count(`${kind}s beyond the session TTL with pending writes`);
@@ -182,11 +183,13 @@ export class PauseRun extends OperatorScenario {
   async #write({ machine, db }: Client): Promise<void> {
     const { host, pauseCount } = machine;
     const calledAtMs = this.kernel.now();
-    const write = this.#invariants.onCalled(`${host}/${this.draws.below(2)}`);
+    const key = `${host}/${this.draws.below(2)}`;
+    const value = `${this.#invariants.writes.length}`;
+    const write = this.#invariants.onCalled(host, putOf(key, value), [key]);
     const options = this.draws.chance(40) ? { timeoutMs: LONG_TIMEOUT_MS } : {};
-    this.note(() => `${host} starts write ${write.id} to ${write.key} with ${JSON.stringify(options)}`);
+    this.note(() => `${host} starts write ${write.id} to ${key} with ${JSON.stringify(options)}`);
     try {
-      const { revision } = await db.put(write.key, `${write.id}`, options);
+      const { revision } = await db.put(key, value, options);
       this.note(() => `${host} completes write ${write.id}`);
       this.#invariants.onSucceeded(write, revision);
     } catch (error) {

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
-import {
-  decodeOperationWithAck,
-  prependSessionAck,
-} from '../../../src/wire/operations/acknowledged-operation.ts';
-import { peekKey } from '../../../src/wire/operations/header.ts';
+import { peekOperationType } from '../../../src/wire/operations/header.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import {
+  decodePrefixedOperation,
+  prependSessionPrefix,
+} from '../../../src/wire/operations/session-prefix.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { codeOf } from './code-of.ts';
 import { OPERATIONS } from './samples.ts';
@@ -18,13 +17,13 @@ const encoded = encodeOperation(operation);
 
 describe('an operation with acknowledged responses', () => {
   it('has a prefix of three bytes with the distance to the acknowledged sequence, and is otherwise unchanged', () => {
-    const bytes = prependSessionAck(0x0102, encoded);
+    const bytes = prependSessionPrefix({ ackDistance: 0x0102 }, encoded);
     expect(Buffer.from(bytes).toString('hex')).toBe(`020102${Buffer.from(encoded).toString('hex')}`);
-    expect(plainBytes(decodeOperationWithAck(bytes, LIMITS))).toEqual({
+    expect(plainBytes(decodePrefixedOperation(bytes, LIMITS))).toEqual({
       ok: true,
       value: { ackDistance: 0x0102, operation },
     });
-    expect(plainBytes(decodeOperationWithAck(encoded, LIMITS))).toEqual({
+    expect(plainBytes(decodePrefixedOperation(encoded, LIMITS))).toEqual({
       ok: true,
       value: { ackDistance: null, operation },
     });
@@ -33,38 +32,18 @@ describe('an operation with acknowledged responses', () => {
   it.each([
     ['its own response', [2, 0, 0, ...encoded]],
     ['nothing that could be read', [2, 1]],
-    ['itself once more', [...prependSessionAck(1, prependSessionAck(1, encoded))]],
-    ['in a format to come', [3, 0, 1, ...encoded]],
+    [
+      'itself once more',
+      [...prependSessionPrefix({ ackDistance: 1 }, prependSessionPrefix({ ackDistance: 1 }, encoded))],
+    ],
+    ['in a format to come', [4, 0, 1, ...encoded]],
   ])('is rejected when it acknowledges %s', (_, bytes) => {
-    expect(decodeOperationWithAck(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
-  });
-
-  it('reveals its key without being decoded if it is a single-key write, and no key otherwise', () => {
-    const key = Buffer.from('key');
-    const conditions = [{ type: 'present' }, { type: 'version', version: 3 }] as const;
-    const deletion = { type: 'delete', conditions: [], returnPrevious: true } as const;
-    const put = { type: 'put', key, value: Buffer.from('v'), conditions, returnPrevious: true } as const;
-    const writes: readonly (readonly [Operation, string | undefined])[] = [
-      [put, 'key'],
-      [{ type: 'increment', key, by: 1n }, 'key'],
-      [{ ...deletion, target: { start: key, end: null } }, 'key'],
-      [{ ...deletion, target: { start: key, end: Buffer.from('l') } }, undefined],
-      [{ type: 'txn', when: [], do: [put], otherwise: [] }, undefined],
-      [{ type: 'leaseRevoke', id: 1n }, undefined],
-    ];
-    for (const [write, text] of writes) {
-      const plain = encodeOperation(write);
-      const told = [plain, prependSessionAck(1, plain)].map((bytes) => peekKey(bytes));
-      expect(told.map((found) => found && Buffer.from(found).toString())).toEqual([
-        text ?? null,
-        text ?? null,
-      ]);
-    }
+    expect(decodePrefixedOperation(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
   });
 
   it('cannot be created with a distance that does not fit in two bytes', () => {
     for (const back of [0, -1, 0x1_0000, 1.5]) {
-      expect(codeOf(() => prependSessionAck(back, encoded))).toBe('INVALID_ARGUMENT');
+      expect(codeOf(() => prependSessionPrefix({ ackDistance: back }, encoded))).toBe('INVALID_ARGUMENT');
     }
   });
 
@@ -74,12 +53,40 @@ describe('an operation with acknowledged responses', () => {
       sequence: 8,
       principal: 'node' as const,
       credential: '',
-      operation: prependSessionAck(back, encoded),
+      operation: prependSessionPrefix({ ackDistance: back }, encoded),
     }));
     const through = decodeEnvelope(encodeEnvelope(1, requests)).requests.map(
       ({ acknowledgedThrough }) => acknowledgedThrough,
     );
     expect(through).toEqual([1, 0, 0]);
+  });
+});
+
+describe('an operation that follows or cancels earlier writes', () => {
+  const order = { predecessors: [1, 0x0203], canceled: [4] };
+
+  it.each([
+    [null, ''],
+    [9, '020009'],
+  ])('has both lists behind the acknowledgement %s', (ackDistance, ackHex) => {
+    const bytes = prependSessionPrefix({ ackDistance, order }, encoded);
+    const hex = `${ackHex}0300020001000102030004${Buffer.from(encoded).toString('hex')}`;
+    expect(Buffer.from(bytes).toString('hex')).toBe(hex);
+    const value = { ackDistance, order, operation };
+    expect(plainBytes(decodePrefixedOperation(bytes, LIMITS))).toEqual({ ok: true, value });
+    expect(peekOperationType(bytes)).toBe('increment');
+  });
+
+  it.each([
+    ['follows itself', [3, 0, 1, 0, 0, 0, 0, ...encoded]],
+    ['cancels itself', [3, 0, 0, 0, 1, 0, 0, ...encoded]],
+    ['has truncated counts', [3, 0, 1]],
+    ['has a truncated list', [3, 0, 99, 0, 0, ...encoded]],
+    ['has its acknowledgement last', [3, 0, 0, 0, 0, 2, 0, 1, ...encoded]],
+    ['names more writes than a session has', [3, 4, 0, 0, 1, ...Array<number>(2_050).fill(1), ...encoded]],
+  ])('is rejected if it %s', (_, bytes) => {
+    const rejection = { ok: false, code: 'INVALID_ARGUMENT' };
+    expect(decodePrefixedOperation(Uint8Array.from(bytes), LIMITS)).toMatchObject(rejection);
   });
 });
 
@@ -90,7 +97,7 @@ describe('an operation on sessions or leases', () => {
     [2 ** 40, true],
     [2 ** 40 + 1, false],
   ])('sessionOpen with a TTL of %d ms is accepted: %s', (ttlMs, ok) => {
-    expect(decodeOperationWithAck(encodeOperation({ type: 'sessionOpen', ttlMs }), LIMITS).ok).toBe(ok);
+    expect(decodePrefixedOperation(encodeOperation({ type: 'sessionOpen', ttlMs }), LIMITS).ok).toBe(ok);
   });
 
   it.each([
@@ -112,7 +119,7 @@ describe('an operation on sessions or leases', () => {
       const step = [1, 0, 0, 0, bytes.length, ...bytes];
       const txn = [1, 5, 0, 0, 0, 0, 0, 1, ...step, 0, 0];
       for (const wrong of [bytes.subarray(0, -1), [...bytes, 0], flagged, txn]) {
-        expect(decodeOperationWithAck(Uint8Array.from(wrong), LIMITS)).toMatchObject({
+        expect(decodePrefixedOperation(Uint8Array.from(wrong), LIMITS)).toMatchObject({
           code: 'INVALID_ARGUMENT',
         });
       }

@@ -1,6 +1,6 @@
 import type { Cancel } from '../../../../src/base/clock.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import { ClientHost } from '../../workload/recording/simulated-client.ts';
+import { ClientHost, type ClientMachineOptions } from '../../workload/recording/simulated-client.ts';
 
 /** The monotonic clock keeps running while a process is frozen, but stops while its host sleeps. */
 export type PauseKind = 'freeze' | 'sleep';
@@ -17,8 +17,8 @@ export class PausingHost extends ClientHost {
   /** The tasks that are held back. Null while tasks run at once. */
   #backlog: { readonly timers: Task[]; readonly events: Task[] } | null = null;
 
-  constructor(host: string, kernel: Kernel) {
-    super(host, kernel);
+  constructor(host: string, kernel: Kernel, options?: Partial<ClientMachineOptions>) {
+    super(host, kernel, options);
     this.#kernel = kernel;
   }
 
