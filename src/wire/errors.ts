@@ -138,7 +138,7 @@ export const ERROR_DESCRIPTIONS = {
   SESSION_NOT_OWNED: 'The session belongs to another principal. Whether the write was applied is unknown.',
   SEQUENCE_ACKNOWLEDGED: 'The client acknowledged this response earlier, so the session no longer stores it.',
   WRITE_CANCELED: 'The write was canceled by resolve() or a later write, and will never be applied.',
-  OUT_OF_ORDER: 'An earlier write of the session must be executed first; the SDK resends both.',
+  OUT_OF_ORDER: 'An earlier write of the session must be executed first. The SDK retries automatically.',
   TOO_MANY_UNACKNOWLEDGED: 'The session has too many unacknowledged responses.',
   UNAUTHENTICATED: 'The certificate, token or password is missing or invalid.',
   PERMISSION_DENIED: 'The principal does not have the required permission.',

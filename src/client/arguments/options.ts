@@ -26,7 +26,7 @@ export interface CallOptions {
   /**
    * Aborts the call, which then rejects with `ABORTED` and the signal's reason as `cause`. Aborting does not
    * undo a write. If the write was already sent, the error has outcome `unknown`: the write may still take
-   * effect.
+   * effect, but in a session not after a write that is called later.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -419,7 +419,7 @@ export interface ConnectOptions {
   /**
    * If true, writes are sent in a client session, in which the cluster deduplicates them. Each write then
    * takes effect exactly once, and `db.resolve` can look up its outcome. If false, a write fails with outcome
-   * `unknown` when its connection breaks.
+   * `unknown` when its connection breaks, and writes to one key are sent one at a time.
    *
    * @defaultValue `true`
    */

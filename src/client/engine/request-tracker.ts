@@ -5,7 +5,6 @@
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
-import type { WriteScope } from '../../wire/operations/write-scope.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { SendQueues } from './queues/send-queues.ts';
 import { markBeforeDeletion, predecessorsOf, WriteOrder } from './queues/write-order.ts';
@@ -32,7 +31,7 @@ import {
   assignSequence,
   decideRetry,
   hasFreeSequence,
-  hasLostPredecessor,
+  mustRenumberAfter,
   needsSequenceNumber,
   releaseSequence,
   resumeUnknownWrite,
@@ -169,7 +168,7 @@ export class RequestTracker {
     if (action === 'final') {
       this.waiting.answered(request, now);
       this.#succeed(request, message);
-    } else if (action === 'reorder') {
+    } else if (action === 'afterPredecessor') {
       this.#retryInOrder(request, link, now);
     } else {
       link.release(request);
@@ -188,7 +187,7 @@ export class RequestTracker {
     link.release(write);
     this.#order.beginRound();
     write.skipsBudget = true;
-    // Writes that avoid a node are spread over the others, and would overtake each other again.
+    // Use the usual connection for writes. Retries that are spread over other nodes would be reordered again.
     write.avoid = null;
     this.waiting.delay(write, now);
   }
@@ -387,9 +386,12 @@ export class RequestTracker {
   /** Takes a request from the front of its queue, and sends it unless it has to wait elsewhere. */
   #sendOrPostpone(request: PendingRequest, link: NodeConnection, now: Millis): void {
     const { payload } = request;
-    if (payload.kind === 'write' && request.position === null) this.#addToOrder(request, payload.scope);
+    if (payload.kind === 'write' && request.position === null) {
+      this.#order.add(request, payload.scope);
+      if (payload.scope.onlyDeletes) this.#failWritesThatBlock(request);
+    }
     const predecessors = predecessorsOf(request);
-    if (predecessors.some((each) => hasLostPredecessor(request, each))) {
+    if (predecessors.some((each) => mustRenumberAfter(request, each))) {
       this.#releaseSequence(request);
       return this.waiting.requeue(request);
     }
@@ -402,9 +404,8 @@ export class RequestTracker {
     else this.waiting.awaitToken(request);
   }
 
-  #addToOrder(write: PendingRequest, scope: WriteScope): void {
-    this.#order.add(write, scope);
-    for (const earlier of scope.onlyDeletes ? markBeforeDeletion(write) : []) {
+  #failWritesThatBlock(deletion: PendingRequest): void {
+    for (const earlier of markBeforeDeletion(deletion)) {
       const { phase, bestError } = earlier;
       if (phase.at !== 'inFlight' && bestError !== null && blocksDeletion(earlier, bestError)) {
         this.#fail(earlier, bestError);

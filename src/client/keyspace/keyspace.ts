@@ -131,9 +131,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * Creates a key or replaces its value. A put clears the key's TTL and lease, unless the options set or keep
    * them.
    *
-   * A client's writes to the same key take effect in call order, even if they are not awaited. To preserve
-   * that order, the SDK does not retry a rejected write once a later write to the key may have been applied.
-   * The rejected write then fails with outcome `not-applied`.
+   * A client's writes to the same key take effect in call order, even if they are not awaited.
    *
    * @param key - The key, relative to the namespace.
    * @param value - Text or bytes, or a value that the codec accepts. To write objects, use

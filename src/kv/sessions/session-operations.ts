@@ -54,8 +54,8 @@ export function admitToSession(
 
 /**
  * Whether the session stores the final response to this write. An acknowledged number does not count, because
- * a client also acknowledges the numbers of rejected writes, which it retries with new ones. It does the same
- * after UNAUTHENTICATED, once it has logged in again.
+ * a client also acknowledges the numbers of rejected writes, which it retries with new ones. UNAUTHENTICATED
+ * does not count either, because the client logs in again and retries that write with a new number.
  */
 function wasExecuted({ responses }: StoredSession, sequence: number): boolean {
   const response = responses.get(sequence)?.response ?? null;

@@ -66,7 +66,7 @@ export function isBlindPut(bytes: Uint8Array): boolean {
   );
 }
 
-/** Returns where the header begins, after the session prefix at `from`. It may be beyond truncated bytes. */
+/** Returns where the header begins, after the session prefix at `from`. Does not check for truncation. */
 export function headerOffset(bytes: Uint8Array, from = 0): number {
   const at = bytes[from] === ACKNOWLEDGEMENT_FORMAT ? from + ACKNOWLEDGEMENT_BYTES : from;
   if (bytes[at] !== ORDER_FORMAT) return at;

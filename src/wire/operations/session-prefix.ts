@@ -28,7 +28,7 @@ import { readOperation } from './operation-codec.ts';
 export type { RequestOrder };
 
 const MAX_DISTANCE = 0xffff;
-/** A session stores responses for no more sequence numbers than this (kv/cost/limits.ts). */
+/** The most predecessors and canceled writes together: as many as a session stores (kv/cost/limits.ts). */
 export const MAX_ORDERED_WRITES = 1_024;
 
 export interface SessionPrefix {

@@ -23,7 +23,7 @@ export function writeScopeOf(operation: Operation): WriteScope {
   let deletes = operation.type === 'leaseRevoke';
   let stores = false;
   for (const touched of touchedKeysOf(operation)) {
-    // A fenced write reads the wait queue of its lock, but need not follow the calls that wait for the lock.
+    // Skip the lock's wait queue, which a fenced write reads: the write need not follow pending lock calls.
     if (touched.does === 'read' && touched.isPrefix === true) continue;
     parts.push(toScopePart(touched));
     deletes ||= touched.does === 'delete';

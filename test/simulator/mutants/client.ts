@@ -173,8 +173,8 @@ export const CLIENT: readonly Mutant[] = [
     name: 'client-order-ends-at-failed-write',
     effect: 'When a write fails, the writes behind it no longer follow the writes before it.',
     file: 'src/client/engine/queues/write-order.ts',
-    find: 'place.before = firstPending(place.before);',
-    replace: 'place.before = null;',
+    find: 'place.previous = firstPending(place.previous);',
+    replace: 'place.previous = null;',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
       invariant: 'writes that share a key or lease take effect in call order',

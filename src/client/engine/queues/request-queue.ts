@@ -70,8 +70,8 @@ export class PendingRequestQueue {
 }
 
 /**
- * Yields the older of the first requests of two queues, again and again. The consumer must remove each
- * request or stop, and may add others. The first request of `other` counts only if `mayTake` accepts it.
+ * Yields the requests of both queues, oldest first. The consumer must remove each one or stop, and may add
+ * others. Skips `other` while `mayTake` rejects its first request.
  */
 export function* mergeByArrival(
   one: PendingRequestQueue,

@@ -1,7 +1,7 @@
 /**
- * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry.
- * Their memory is limited. A request with a deadline is rejected with OVERLOADED if it would wait for too
- * much of its time.
+ * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry
+ * or a predecessor. Their memory is limited. A request with a deadline is rejected with OVERLOADED if it
+ * would wait for too much of its time.
  */
 import type { Millis } from '../../../base/clock.ts';
 import {
@@ -26,8 +26,8 @@ export class SendQueues {
   readonly #leaderLane = new PendingRequestQueue();
   /**
    * The queue of writes that still need a sequence number from the client's session. Under overload it can
-   * hold thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence
-   * number is free.
+   * hold thousands of writes. Keeping them separate lets the engine skip them all at once while the session
+   * or the connection has no room.
    */
   readonly #unnumberedLane = new PendingRequestQueue();
   readonly #anyLane = new PendingRequestQueue();

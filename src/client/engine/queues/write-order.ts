@@ -1,13 +1,14 @@
 /**
  * Finds the *predecessors* of a write: the pending writes of earlier calls with which it shares a key or a
  * lease. A write carries their sequence numbers, and the state machine executes it only after them (WRITE-5).
- * So it is sent as soon as they are in flight, and nothing on its path has to keep the order:
+ * The client can therefore send a write as soon as its predecessors are in flight:
  *
  *   put a    number 1                rejected: OVERLOADED ── 50 ms ──► number 4             applied
  *   put b    number 2                applied
  *   txn a    number 3, follows 1     fails: OUT_OF_ORDER ────────────► number 5, follows 4  applied
  *
- * Without a session a write has no number, so later writes wait for its result.
+ * The transaction gets a new number because its predecessor has. Without a session a write has no number,
+ * so later writes wait for its result.
  */
 import { overlaps, type ScopePart, type WriteScope } from '../../../wire/operations/write-scope.ts';
 import type { PendingRequest, WritePlace } from '../state/request.ts';
@@ -16,8 +17,8 @@ type PlacesByName = Map<WritePlace['name'], WritePlace>;
 
 export class WriteOrder {
   /**
-   * The newest place of each key and lease, and of each range. A range is compared with all entries, but only
-   * writes that have reached the front of the send queue have one, which normally are at most 1,000.
+   * The place of the last pending write to each key or lease, and to each range. Adding a range scans all
+   * entries. There are normally at most 1,000, because writes are added only when their turn comes.
    */
   readonly #newest: PlacesByName = new Map();
   readonly #newestOfRanges: PlacesByName = new Map();
@@ -35,10 +36,10 @@ export class WriteOrder {
       // The separator is not a byte value, so no two ranges have the same name.
       const name = typeof part === 'object' ? `${part.start}\u0100${part.end ?? ''}` : part;
       const newest = this.#newestFor(part);
-      const before = newest.get(name) ?? null;
-      if (before?.write === write) continue;
-      if (before !== null) follows.push(before);
-      const place = { write, part, name, before };
+      const previous = newest.get(name) ?? null;
+      if (previous?.write === write) continue;
+      if (previous !== null) follows.push(previous);
+      const place = { write, part, name, previous };
       newest.set(name, place);
       places.push(place);
     }
@@ -48,7 +49,7 @@ export class WriteOrder {
   /** Removes a write that has succeeded or failed. Later writes then follow the writes before it. */
   remove(write: PendingRequest): void {
     for (const place of write.position?.places ?? []) {
-      place.before = firstPending(place.before);
+      place.previous = firstPending(place.previous);
       const newest = this.#newestFor(place.part);
       const last = firstPending(newest.get(place.name) ?? null);
       if (last === null) newest.delete(place.name);
@@ -63,8 +64,8 @@ export class WriteOrder {
   }
 
   /**
-   * Begins a new round, because a write has failed with OUT_OF_ORDER. The writes in flight that follow it will
-   * fail too. If new writes were sent behind those, every write to a busy key would be sent twice from now on.
+   * Called after OUT_OF_ORDER. The writes in flight may fail too, so no write is sent behind those of earlier
+   * rounds. Otherwise, on a busy key, each retry would cause the next rejection.
    */
   beginRound(): void {
     this.#round += 1;
@@ -90,8 +91,8 @@ export function predecessorsOf({ position }: PendingRequest): readonly PendingRe
 }
 
 /**
- * Sets `precedesDeletion` for all writes that the deletion follows, directly or not. Returns those for which
- * it was not set yet.
+ * Sets `precedesDeletion` for all writes that the deletion follows, directly or not. Returns the newly
+ * marked writes.
  */
 export function markBeforeDeletion(deletion: PendingRequest): readonly PendingRequest[] {
   const found = [deletion];
@@ -112,6 +113,6 @@ function addOverlapping(part: ScopePart, newest: PlacesByName, found: WritePlace
 
 function firstPending(from: WritePlace | null): WritePlace | null {
   let place = from;
-  while (place?.write.phase.at === 'settled') place = place.before;
+  while (place?.write.phase.at === 'settled') place = place.previous;
   return place;
 }

@@ -53,16 +53,16 @@ export function resumeUnknownWrite(request: PendingRequest, manager: SessionMana
  * - `renumber`: the write was not applied. Retry it with a new sequence number.
  * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so
  *   that the cluster can deduplicate the attempts.
- * - `reorder`: the write arrived before a predecessor. Retry it behind that write (write-order.ts).
+ * - `afterPredecessor`: the write arrived before a predecessor. Retry it behind that write (write-order.ts).
  */
 export function decideRetry(
   request: PendingRequest,
   { response }: WriteResponseMessage,
   manager: SessionManager | null,
-): 'final' | 'renumber' | 'later' | 'reorder' {
+): 'final' | 'renumber' | 'later' | 'afterPredecessor' {
   const { slot } = request;
   if (slot === null || response.type !== 'failure') return 'final';
-  if (response.failure.code === 'OUT_OF_ORDER') return 'reorder';
+  if (response.failure.code === 'OUT_OF_ORDER') return 'afterPredecessor';
   if (response.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.shrinkWindow();
     if (request.outcomeUnknown) return 'later';
@@ -86,10 +86,10 @@ export function releaseSequence(request: PendingRequest): void {
 }
 
 /**
- * Whether the predecessor has given up the sequence number that the write's attempts name. None of them can
- * then be executed, so the write can take a new number after that of its predecessor.
+ * Whether the predecessor has released the sequence number to which the write's attempts refer. Those
+ * attempts can never be executed, so the write can safely take a number above the predecessor's new one.
  */
-export function hasLostPredecessor({ slot }: PendingRequest, { slot: earlier }: PendingRequest): boolean {
+export function mustRenumberAfter({ slot }: PendingRequest, { slot: earlier }: PendingRequest): boolean {
   return slot !== null && (earlier?.session !== slot.session || earlier.sequence > slot.sequence);
 }
 

@@ -191,8 +191,8 @@ export class NodeConnection {
   }
 
   /**
-   * Whether this write has to wait for other writes, so that reads may pass it. If only reads were in its way,
-   * more of them could starve it.
+   * Whether other writes leave no room for this one. Reads may then pass it. They must not pass a write that
+   * only reads block, or they could starve it.
    */
   isFullOfWrites(write: ConnectionRequest): boolean {
     return this.#writeCount >= MAX_IN_FLIGHT_WRITES || (this.#writeCount > 0 && !this.canAccept(write));

@@ -8,7 +8,7 @@
  *                   └────────────┘ its node no longer responds, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no
- * definite response (`outcomeUnknown`).
+ * definite response (`hasUnknownAttempt`). A queued write may also wait for its predecessors (write-order.ts).
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
@@ -56,7 +56,8 @@ export interface WritePlace {
   readonly part: ScopePart;
   /** `part` in a form that a Map compares by value. */
   readonly name: string | bigint;
-  before: WritePlace | null;
+  /** The place of the previous write with the same name, which may have settled since. */
+  previous: WritePlace | null;
 }
 
 interface WritePosition {
@@ -192,9 +193,12 @@ export function mayApplyTwice(request: PendingRequest): boolean {
   return request.payload.kind === 'write' && request.slot === null;
 }
 
-/** Whether an earlier attempt of this write may take effect. It cannot if its number was released. */
+/**
+ * Whether an earlier attempt of this write may take effect. A write with an unknown outcome releases its
+ * sequence number only if that is ruled out (`mustRenumberAfter`).
+ */
 export function hasUnknownAttempt(request: PendingRequest): boolean {
-  return request.outcomeUnknown && !mayApplyTwice(request);
+  return request.outcomeUnknown && (request.slot !== null || request.payload.kind === 'repeat');
 }
 
 /** `predecessors` must be in the request's session. */

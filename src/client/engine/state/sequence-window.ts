@@ -201,7 +201,7 @@ export class WriteSequence {
   readonly sequence: number;
   readonly #sequences: SequenceWindow;
   #sendNumber = 0;
-  /** What the first attempt cancels. Later attempts may cancel more, but any attempt may be the executed one. */
+  /** What the first attempt cancels. Any attempt may be the executed one, so success confirms only these. */
   #canceled: readonly number[] | null = null;
 
   constructor(sequences: SequenceWindow, sequence: number) {

@@ -444,7 +444,7 @@ export class ClientConnections {
       this.#meters.recordWriteFailure('NO_QUORUM');
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
-    if (sender.rejectedWrites.hasPredecessorOf(message.sequence, message.operation)) {
+    if (sender.rejectedWrites.includesPredecessorOf(message.sequence, message.operation)) {
       return this.#sendFailure(connection, message.id, 'OUT_OF_ORDER', PREDECESSOR_REJECTED, 'not-applied');
     }
     const request = toWriteRequest(sender, message, now, allowedDelayMs(sender, message, now));

@@ -2,7 +2,7 @@ import { MAX_ORDERED_WRITES, peekOrder } from '../../../wire/operations/session-
 
 /**
  * Remembers which recent writes of a connection this node has rejected. The state machine would reject the
- * writes that follow them, so the node keeps those out of the log. No guarantee depends on this.
+ * writes that follow them, so the node keeps those out of the log. A stale flag only causes a retry.
  */
 export class RejectedWrites {
   /** One flag for each sequence number, modulo the length. Null until the first rejection. */
@@ -14,7 +14,7 @@ export class RejectedWrites {
   }
 
   /** `operation` must be valid. */
-  hasPredecessorOf(sequence: number, operation: Uint8Array): boolean {
+  includesPredecessorOf(sequence: number, operation: Uint8Array): boolean {
     if (this.#flags === null) return false;
     const distances = peekOrder(operation)?.predecessors ?? [];
     return distances.some((distance) => this.#flags?.[(sequence - distance) % MAX_ORDERED_WRITES] === 1);

@@ -31,7 +31,7 @@ export function queuePrincipalOf({ principal, operation }: EncodedRequest): Prin
 
 /**
  * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the
- * leader's own operations. Writes from the same sender must stay in order.
+ * leader's own operations. The queue keeps each sender's writes in order, which avoids retries.
  */
 export function senderOf({ origin }: Proposal): ConnectionId | MemberId | null {
   switch (origin.type) {
