@@ -7,7 +7,7 @@ import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { SendQueues } from './queues/send-queues.ts';
-import { markBeforeDeletion, predecessorsOf, WriteOrder } from './queues/write-order.ts';
+import { predecessorsOf, WriteOrder } from './queues/write-order.ts';
 import { scheduleResends } from './resends.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import {
@@ -31,7 +31,7 @@ import {
   assignSequence,
   decideRetry,
   hasFreeSequence,
-  mustRenumberAfter,
+  mustRenumber,
   needsSequenceNumber,
   releaseSequence,
   resumeUnknownWrite,
@@ -217,11 +217,11 @@ export class RequestTracker {
     // maximum, or after progress.
     const isOver =
       error.code === 'TIMEOUT' && this.waiting.updateDeadline(request) - now < MIN_RESEND_DELAY_MS;
-    const mayRetry = this.#retry && safe && error.retryable && !isOver && !blocksDeletion(request, error);
+    const mayRetry = this.#retry && safe && error.retryable && !isOver;
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
     link.release(request);
-    if (error.outcome !== 'not-applied') this.#markOutcomeUnknown(request);
+    if (error.outcome !== 'not-applied') request.outcomeUnknown = isWrite(request);
     // If the write was certainly not applied, release its session sequence number; the retry gets a new one.
     // A session has a limited window of numbers. Holding one during a long retry delay could block later
     // writes, even the deletions that would free space on a full cluster.
@@ -249,18 +249,11 @@ export class RequestTracker {
         continue;
       }
       link.release(request);
-      this.#markOutcomeUnknown(request);
+      request.outcomeUnknown = isWrite(request);
       request.bestError = failures.moreInformativeError(request.bestError, error);
       const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);
       this.waiting.delay(request, now + delayMs);
     }
-  }
-
-  /**
-   * Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads.
-   */
-  #markOutcomeUnknown(request: PendingRequest): void {
-    if (isWrite(request)) request.outcomeUnknown = true;
   }
 
   #releaseSequence(request: PendingRequest): void {
@@ -360,7 +353,7 @@ export class RequestTracker {
       } else {
         this.#outbox.cancel(request);
       }
-      this.#markOutcomeUnknown(request);
+      request.outcomeUnknown = isWrite(request);
       request.avoid = link;
       request.skipsBudget = true;
       this.waiting.enqueue(request);
@@ -373,7 +366,9 @@ export class RequestTracker {
     if (routes.links.length === 0) return;
     if (this.#history.state === 'unverified') this.#startRollbackCheck(now);
     const canSend = (write: PendingRequest): boolean =>
-      hasFreeSequence(this.sessions) && routes.writeLink?.isFullOfWrites(write) !== true;
+      hasFreeSequence(this.sessions) &&
+      (write.position !== null || !this.#order.isFull) &&
+      routes.writeLink?.isFullOfWrites(write) !== true;
     for (const queue of this.waiting.queues(canSend)) {
       for (const request of queue) {
         const link = chooseConnection(request, routes);
@@ -386,31 +381,34 @@ export class RequestTracker {
   /** Takes a request from the front of its queue, and sends it unless it has to wait elsewhere. */
   #sendOrPostpone(request: PendingRequest, link: NodeConnection, now: Millis): void {
     const { payload } = request;
-    if (payload.kind === 'write' && request.position === null) {
-      this.#order.add(request, payload.scope);
-      if (payload.scope.onlyDeletes) this.#failWritesThatBlock(request);
-    }
+    if (payload.kind === 'write' && request.position === null) this.#order.add(request, payload.scope);
     const predecessors = predecessorsOf(request);
-    if (predecessors.some((each) => mustRenumberAfter(request, each))) {
+    if (mustRenumber(request, predecessors)) {
       this.#releaseSequence(request);
       return this.waiting.requeue(request);
     }
     const session = (request.slot ?? this.sessions?.current)?.session ?? null;
     const awaited = predecessors.find((each) => !this.#order.canFollow(each, session));
-    if (awaited !== undefined) return this.waiting.block(request, awaited);
+    if (awaited !== undefined) return this.#waitFor(awaited, request, predecessors);
     this.waiting.remove(request);
     const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
     if (mayTry) this.#send(request, predecessors, link, now);
     else this.waiting.awaitToken(request);
   }
 
-  #failWritesThatBlock(deletion: PendingRequest): void {
-    for (const earlier of markBeforeDeletion(deletion)) {
-      const { phase, bestError } = earlier;
-      if (phase.at !== 'inFlight' && bestError !== null && blocksDeletion(earlier, bestError)) {
-        this.#fail(earlier, bestError);
-      }
+  /**
+   * Blocks a write until its predecessor `awaited` has moved on. A deletion fails the predecessors that wait
+   * for space instead, and stays at the front of its queue: the store may be full until it has been applied.
+   */
+  #waitFor(awaited: PendingRequest, write: PendingRequest, predecessors: readonly PendingRequest[]): void {
+    if (write.payload.kind === 'write' && write.payload.scope.onlyDeletes) {
+      for (const each of predecessors) if (waitsForSpace(each)) this.#fail(each, each.bestError);
+      if (awaited.phase.at === 'settled') return;
+    } else if (waitsForSpace(awaited) && !waitsForSpace(write)) {
+      write.bestError = awaited.bestError;
+      this.waiting.unblock(write);
     }
+    this.waiting.block(write, awaited);
   }
 
   #startRollbackCheck(now: Millis): void {
@@ -541,10 +539,6 @@ export class RequestTracker {
   }
 }
 
-/**
- * Whether a retry after this error would hold up a deletion. The write fails instead, because the store may
- * stay full until that deletion has been applied.
- */
-function blocksDeletion({ position }: PendingRequest, { code }: QuorateError): boolean {
-  return code === 'NO_SPACE' && position?.precedesDeletion === true;
+function waitsForSpace(write: PendingRequest): write is PendingRequest & { bestError: QuorateError } {
+  return write.phase.at !== 'inFlight' && write.bestError?.code === 'NO_SPACE';
 }

@@ -187,13 +187,13 @@ function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
  */
 const UNKNOWN_SUFFIX = '\u0100';
 
-export function toLatin1Range({ start, end }: KeyRange): TextRange {
+function toLatin1Range({ start, end }: KeyRange): TextRange {
   const first = toLatin1(start);
   if (end === null) return { start: first, end: `${first}\0` };
   return { start: first, end: end.length === 0 ? null : toLatin1(end) };
 }
 
-export function isInRange(key: string, { start, end }: TextRange): boolean {
+function isInRange(key: string, { start, end }: TextRange): boolean {
   return key >= start && (end === null || key < end);
 }
 

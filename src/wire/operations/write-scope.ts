@@ -1,15 +1,17 @@
 /**
- * The scope of a write: the keys, ranges and leases that it names. Two writes of a client take effect in call
- * order if their scopes overlap (WRITE-5).
+ * The scope of a write: the keys and ranges that it changes or reads. Two writes of a client take effect in
+ * call order if their scopes overlap (WRITE-5).
+ *
+ * Each lease has a range of its own, above all keys. A grant or revocation covers that range, and a put with
+ * the lease one key in it. So such puts are ordered with the grant and the revocation, but not with each other.
  */
-import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { Operation, TxnStep } from '../../ops/index.ts';
 import { type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { prefixRange } from '../keys/ranges.ts';
-import { isInRange, toLatin1, toLatin1Range } from './txn-check.ts';
+import { toLatin1 } from './txn-check.ts';
 
-/** A key as Latin-1 text, a lease ID, or a range of keys. */
-export type ScopePart = string | bigint | TextRange;
+/** A key, or the range [start, end), as Latin-1 text. */
+export type ScopePart = string | { readonly start: string; readonly end: string };
 
 export interface WriteScope {
   /** May contain duplicates. */
@@ -17,6 +19,9 @@ export interface WriteScope {
   /** Whether the write deletes keys and stores none, so that it can free space in a full store. */
   readonly onlyDeletes: boolean;
 }
+
+/** This character is no byte value, so it sorts after every key. */
+export const ABOVE_ALL_KEYS = '\u0100';
 
 export function writeScopeOf(operation: Operation): WriteScope {
   const parts: ScopePart[] = [];
@@ -33,21 +38,25 @@ export function writeScopeOf(operation: Operation): WriteScope {
   return { parts, onlyDeletes: deletes && !stores };
 }
 
-function toScopePart({ key, end = null, isPrefix }: TouchedKeys): ScopePart {
-  if (isPrefix === true) return toLatin1Range(prefixRange(key));
-  return end === null ? toLatin1(key) : toLatin1Range({ start: key, end });
+function toScopePart({ key, end: rangeEnd = null, isPrefix }: TouchedKeys): ScopePart {
+  const end = isPrefix === true ? prefixRange(key).end : rangeEnd;
+  return end === null ? toLatin1(key) : { start: toLatin1(key), end: toLatin1(end) || ABOVE_ALL_KEYS };
 }
 
 function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
-  if (step.type === 'txn') for (const each of [...step.do, ...step.otherwise]) addLeases(each, parts);
-  const isOnLease = step.type === 'leaseGrant' || step.type === 'leaseRevoke';
-  const lease = isOnLease ? step.id : step.type === 'put' ? step.lease : undefined;
-  if (typeof lease === 'bigint' && lease !== 0n) parts.push(lease);
+  if (step.type === 'txn') {
+    for (const each of [...step.do, ...step.otherwise]) addLeases(each, parts);
+  } else if ((step.type === 'leaseGrant' || step.type === 'leaseRevoke') && step.id !== 0n) {
+    const start = `${ABOVE_ALL_KEYS}${step.id}/`;
+    parts.push({ start, end: start + ABOVE_ALL_KEYS });
+  } else if (step.type === 'put' && typeof step.lease === 'bigint') {
+    parts.push(`${ABOVE_ALL_KEYS}${step.lease}/${toLatin1(step.key)}`);
+  }
 }
 
-/** Whether the two parts have a key or a lease in common. */
+/** Whether the two parts have a key in common. */
 export function overlaps(one: ScopePart, other: ScopePart): boolean {
-  if (typeof other !== 'object') return typeof one === 'object' ? overlaps(other, one) : one === other;
-  if (typeof one !== 'object') return typeof one === 'string' && isInRange(one, other);
-  return isInRange(one.start, other) || isInRange(other.start, one);
+  if (typeof other === 'string') return typeof one === 'string' ? one === other : overlaps(other, one);
+  if (typeof one === 'string') return one >= other.start && one < other.end;
+  return one.start < other.end && other.start < one.end;
 }

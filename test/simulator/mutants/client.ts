@@ -162,11 +162,11 @@ export const CLIENT: readonly Mutant[] = [
     name: 'client-order-ignores-ranges',
     effect: 'A write to a key does not follow an earlier range deletion, which then removes the new value.',
     file: 'src/client/engine/queues/write-order.ts',
-    find: 'addOverlapping(part, this.#newestOfRanges, follows);',
+    find: 'scanCount += addOverlapping(part, this.#newestOfRanges, follows);',
     replace: '',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
-      invariant: 'writes that share a key or lease take effect in call order',
+      invariant: 'writes that share a key take effect in call order',
     },
   },
   {
@@ -177,7 +177,7 @@ export const CLIENT: readonly Mutant[] = [
     replace: 'place.previous = null;',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
-      invariant: 'writes that share a key or lease take effect in call order',
+      invariant: 'writes that share a key take effect in call order',
     },
   },
   {

@@ -455,7 +455,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     replace: '',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
-      invariant: 'writes that share a key or lease take effect in call order',
+      invariant: 'writes that share a key take effect in call order',
     },
   },
   {

@@ -118,6 +118,8 @@ describe('the predecessors of a write', () => {
       { ...put('a'), lease: 7n },
       { type: 'leaseRevoke', id: 8n },
     ],
+    ['two puts with one lease', { ...put('a'), lease: 7n }, { ...put('b'), lease: 7n }],
+    ['a deletion of all keys and a revocation', removePrefix(''), { type: 'leaseRevoke', id: 7n }],
     ['a call that waits for a lock and a write of its holder', join, { ...remove('a'), fence }],
   ])('do not include the other one of %s', ([, ...operations]) => {
     const fixture = withSession();
@@ -131,7 +133,7 @@ describe('the predecessors of a write', () => {
     fixture.receive('a:1', putResponse(done));
     fixture.clearSent();
     submit(fixture, txn(put('a'), put('b'), put('c')));
-    expect(takeWrites(fixture)).toEqual(['#6 after 3 5']);
+    expect(takeWrites(fixture)).toEqual(['#6 after 5 3']);
   });
 });
 
@@ -167,6 +169,32 @@ describe('a write that a node rejects with OVERLOADED', () => {
     fixture.advance(100);
     expect(takeWrites(fixture)).toEqual(['#5', '#6 after 5']);
     expect([fixture.result(two), fixture.result(three)]).toEqual([undefined, 'ABORTED not-applied']);
+  });
+
+  test('is canceled by the write behind it if its retry fails, although the retry has a higher number', () => {
+    const fixture = withSession();
+    const [one = 0, two = 0, three = 0] = submit(fixture, put('a'), put('a'), put('a'), put('b'));
+    fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
+    fixture.advance(100);
+    expect(takeWrites(fixture).at(-1)).toBe('#6');
+    for (const id of [one, two]) fixture.engine.abort(id, 'the test');
+    fixture.receive('b:1', newLeader(2, 'n2'));
+    fixture.disconnect('a:1');
+    fixture.advance(100);
+    expect(takeWrites(fixture).toSorted()).toEqual(['#5 cancels 3', '#7 cancels 6 3']);
+    expect(fixture.result(three)).toBeUndefined();
+  });
+
+  test('does not let a backlog of ranges behind it take quadratic time', () => {
+    const fixture = withSession();
+    const [one = 0] = submit(fixture, removePrefix('k'));
+    fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
+    using added = vi.spyOn(WriteOrder.prototype, 'add');
+    for (let count = 0; count < 10_000; count += 1) {
+      fixture.engine.submit(writePayload(removePrefix(`k${count}/`)), 5_000, fixture.now, null, false);
+    }
+    fixture.drain();
+    expect(added.mock.calls.length).toBeLessThan(3_000);
   });
 
   test('does not make other writes check the thousand writes that wait for it', () => {
@@ -261,16 +289,33 @@ describe('in a full store', () => {
     expect(fixture.result(one)).toBeUndefined();
   });
 
-  test('the puts before a deletion of their key are not retried', () => {
+  test('a write behind such a put times out with NO_SPACE too', () => {
     const fixture = withSession();
-    const [one = 0, two = 0] = submit(fixture, put('a'), put('a'));
+    const [one = 0] = submit(fixture, put('a'));
     fixture.receive('a:1', failedResponse(one, 'NO_SPACE'));
-    const [deletion = 0] = submit(fixture, txn(removePrefix('')));
-    expect(fixture.result(one)).toBe('NO_SPACE not-applied');
-    fixture.clearSent();
-    fixture.receive('a:1', failedResponse(two, 'NO_SPACE'), failure(deletion, 'OUT_OF_ORDER'));
+    const two = fixture.submit(writePayload(put('a')), 1);
+    fixture.advance(1);
     expect(fixture.result(two)).toBe('NO_SPACE not-applied');
-    expect(takeWrites(fixture)).toEqual(['#4']);
+  });
+
+  test.for([
+    ['with', withSession],
+    ['without', () => EngineFixture.threeNodes({ sessions: false })],
+  ] as const)('the puts before a deletion of their key are not retried %s a session', ([, connect]) => {
+    const fixture = connect();
+    const [one = 0, two = 0, deletion = 0] = submit(fixture, put('a'), put('a'), txn(removePrefix('')));
+    fixture.clearSent();
+    // Without a session, only the first write was sent, so the engine ignores the other responses.
+    fixture.receive(
+      'a:1',
+      ...[one, two].map((id) => failedResponse(id, 'NO_SPACE')),
+      failure(deletion, 'OUT_OF_ORDER'),
+    );
+    expect([one, two].map((id) => fixture.result(id))).toEqual([
+      'NO_SPACE not-applied',
+      'NO_SPACE not-applied',
+    ]);
+    expect(fixture.sentTo('a:1')).toEqual([`write ${deletion}`]);
   });
 });
 

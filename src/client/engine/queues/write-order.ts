@@ -1,6 +1,6 @@
 /**
- * Finds the *predecessors* of a write: the pending writes of earlier calls with which it shares a key or a
- * lease. A write carries their sequence numbers, and the state machine executes it only after them (WRITE-5).
+ * Finds the *predecessors* of a write: the pending writes of earlier calls with which it shares a key
+ * (write-scope.ts). A write carries their numbers, and the state machine executes it after them (WRITE-5).
  * The client can therefore send a write as soon as its predecessors are in flight:
  *
  *   put a    number 1                rejected: OVERLOADED ── 50 ms ──► number 4             applied
@@ -10,31 +10,44 @@
  * The transaction gets a new number because its predecessor has. Without a session a write has no number,
  * so later writes wait for its result.
  */
-import { overlaps, type ScopePart, type WriteScope } from '../../../wire/operations/write-scope.ts';
+import {
+  ABOVE_ALL_KEYS,
+  overlaps,
+  type ScopePart,
+  type WriteScope,
+} from '../../../wire/operations/write-scope.ts';
 import type { PendingRequest, WritePlace } from '../state/request.ts';
 
-type PlacesByName = Map<WritePlace['name'], WritePlace>;
+type PlacesByName = Map<string, WritePlace>;
+
+/**
+ * Ranges are compared with all entries, so a backlog of them would take quadratic time and memory. No write is
+ * added while the pending ones have scanned this many entries together. 1,000 ranges in flight need a quarter.
+ */
+const MAX_SCAN_COUNT = 4_000_000;
 
 export class WriteOrder {
-  /**
-   * The place of the last pending write to each key or lease, and to each range. Adding a range scans all
-   * entries. There are normally at most 1,000, because writes are added only when their turn comes.
-   */
+  /** The place of the last pending write to each key, and to each range. */
   readonly #newest: PlacesByName = new Map();
   readonly #newestOfRanges: PlacesByName = new Map();
   #round = 0;
+  #scanCount = 0;
+
+  get isFull(): boolean {
+    return this.#scanCount >= MAX_SCAN_COUNT;
+  }
 
   /** Gives the write its position. The writes must be added in call order. */
   add(write: PendingRequest, { parts }: WriteScope): void {
     const follows: WritePlace[] = [];
+    let scanCount = 0;
     for (const part of parts) {
-      addOverlapping(part, this.#newestOfRanges, follows);
-      if (typeof part === 'object') addOverlapping(part, this.#newest, follows);
+      scanCount += addOverlapping(part, this.#newestOfRanges, follows);
+      if (typeof part === 'object') scanCount += addOverlapping(part, this.#newest, follows);
     }
     const places: WritePlace[] = [];
     for (const part of parts) {
-      // The separator is not a byte value, so no two ranges have the same name.
-      const name = typeof part === 'object' ? `${part.start}\u0100${part.end ?? ''}` : part;
+      const name = typeof part === 'object' ? part.start + ABOVE_ALL_KEYS + part.end : part;
       const newest = this.#newestFor(part);
       const previous = newest.get(name) ?? null;
       if (previous?.write === write) continue;
@@ -43,12 +56,15 @@ export class WriteOrder {
       newest.set(name, place);
       places.push(place);
     }
-    write.position = { places, follows, round: this.#round, precedesDeletion: false };
+    this.#scanCount += scanCount;
+    write.position = { places, follows, scanCount, round: this.#round };
   }
 
   /** Removes a write that has succeeded or failed. Later writes then follow the writes before it. */
   remove(write: PendingRequest): void {
-    for (const place of write.position?.places ?? []) {
+    if (write.position === null) return;
+    this.#scanCount -= write.position.scanCount;
+    for (const place of write.position.places) {
       place.previous = firstPending(place.previous);
       const newest = this.#newestFor(place.part);
       const last = firstPending(newest.get(place.name) ?? null);
@@ -81,34 +97,23 @@ export class WriteOrder {
   }
 }
 
+/** Returns the pending predecessors, newest first. The newest is usually the last that a write waits for. */
 export function predecessorsOf({ position }: PendingRequest): readonly PendingRequest[] {
   const predecessors: PendingRequest[] = [];
   for (const place of position?.follows ?? []) {
     const pending = firstPending(place);
     if (pending !== null) predecessors.push(pending.write);
   }
-  return predecessors.length > 1 ? [...new Set(predecessors)] : predecessors;
+  return predecessors.length > 1
+    ? [...new Set(predecessors)].toSorted((a, b) => b.arrival - a.arrival)
+    : predecessors;
 }
 
-/**
- * Sets `precedesDeletion` for all writes that the deletion follows, directly or not. Returns the newly
- * marked writes.
- */
-export function markBeforeDeletion(deletion: PendingRequest): readonly PendingRequest[] {
-  const found = [deletion];
-  for (const write of found) {
-    for (const earlier of predecessorsOf(write)) {
-      if (earlier.position?.precedesDeletion !== false) continue;
-      earlier.position.precedesDeletion = true;
-      found.push(earlier);
-    }
-  }
-  return found.slice(1);
-}
-
-function addOverlapping(part: ScopePart, newest: PlacesByName, found: WritePlace[]): void {
-  if (newest.size === 0) return;
+/** Returns the number of scanned entries. */
+function addOverlapping(part: ScopePart, newest: PlacesByName, found: WritePlace[]): number {
+  if (newest.size === 0) return 0;
   for (const place of newest.values()) if (overlaps(part, place.part)) found.push(place);
+  return newest.size;
 }
 
 function firstPending(from: WritePlace | null): WritePlace | null {

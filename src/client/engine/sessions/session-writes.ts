@@ -6,6 +6,7 @@
 
 import type { QuorateError } from '../../../wire/errors.ts';
 import { responseBytes } from '../../../wire/messages/client-protocol.ts';
+import { overlaps, type ScopePart } from '../../../wire/operations/write-scope.ts';
 import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
 import { withOperationId, withSessionRejection } from '../state/request-errors.ts';
 import { WriteSequence } from '../state/sequence-window.ts';
@@ -86,11 +87,20 @@ export function releaseSequence(request: PendingRequest): void {
 }
 
 /**
- * Whether the predecessor has released the sequence number to which the write's attempts refer. Those
- * attempts can never be executed, so the write can safely take a number above the predecessor's new one.
+ * Whether an earlier write with the same key has released the sequence number to which this write's attempts
+ * refer. Those attempts can never be executed, so the write can safely take a new number. It needs one, because
+ * it can follow or cancel only lower numbers. The earlier write may have failed since.
  */
-export function mustRenumberAfter({ slot }: PendingRequest, { slot: earlier }: PendingRequest): boolean {
-  return slot !== null && (earlier?.session !== slot.session || earlier.sequence > slot.sequence);
+export function mustRenumber(
+  { slot, payload, arrival }: PendingRequest,
+  predecessors: readonly PendingRequest[],
+): boolean {
+  if (slot === null || payload.kind !== 'write') return false;
+  const sharesKey = (part: ScopePart): boolean => payload.scope.parts.some((own) => overlaps(own, part));
+  return (
+    predecessors.some((each) => each.slot?.session !== slot.session || each.slot.sequence > slot.sequence) ||
+    slot.uncanceledAbove().some((failed) => failed.arrival < arrival && failed.scope.parts.some(sharesKey))
+  );
 }
 
 /** Records in the session that a request has received its final response. */
@@ -113,10 +123,10 @@ export function settleSequenceAndTagError(
   error: QuorateError,
   manager: SessionManager | null,
 ): QuorateError {
-  const { slot } = request;
+  const { slot, payload, arrival } = request;
   if (slot === null) {
     const rejection =
-      request.payload.kind === 'write' && error.outcome === 'unknown' ? manager?.sessionOpenError : null;
+      payload.kind === 'write' && error.outcome === 'unknown' ? manager?.sessionOpenError : null;
     return rejection ? withSessionRejection(error, rejection) : error;
   }
   if (error.outcome !== 'unknown') {
@@ -124,5 +134,6 @@ export function settleSequenceAndTagError(
     return error;
   }
   slot.unknown();
+  if (payload.kind === 'write') slot.cancelLater({ arrival, scope: payload.scope });
   return withOperationId(error, `${slot.session}/${slot.sequence}`);
 }

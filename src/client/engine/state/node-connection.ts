@@ -35,12 +35,6 @@ import { RoundTripEstimator } from './proximity.ts';
 /** The number that identifies a socket within this client. It is never reused. */
 export type ConnectionId = number;
 
-/** What a node reports about the leader. */
-export interface LeaderReport {
-  readonly term: number;
-  readonly leader: string | null;
-}
-
 export type RequestPhase =
   | { readonly at: 'queued' }
   | { readonly at: 'delayed' }
@@ -115,7 +109,7 @@ export class NodeConnection {
    * The node's report of term and leader (`view`) that was current when it last responded to a write; null
    * before that.
    */
-  #viewAtLastWrite: LeaderReport | null = null;
+  #viewAtLastWrite: Topology | null = null;
   /**
    * Upload speed in bytes per millisecond, measured on the last large upload; null before the first
    * measurement.

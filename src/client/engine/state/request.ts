@@ -50,12 +50,12 @@ interface RequestList {
   remove(request: PendingRequest): void;
 }
 
-/** A write's place among the writes that name the same key, range or lease (write-order.ts). */
+/** A write's place among the writes to the same key or range (write-order.ts). */
 export interface WritePlace {
   readonly write: PendingRequest;
   readonly part: ScopePart;
   /** `part` in a form that a Map compares by value. */
-  readonly name: string | bigint;
+  readonly name: string;
   /** The place of the previous write with the same name, which may have settled since. */
   previous: WritePlace | null;
 }
@@ -63,12 +63,12 @@ export interface WritePlace {
 interface WritePosition {
   /** One for each part of the write's scope. */
   readonly places: readonly WritePlace[];
-  /** The newest earlier place of each key, range and lease that the write's scope overlaps. */
+  /** The newest earlier place of each key and range that the write's scope overlaps. */
   readonly follows: readonly WritePlace[];
+  /** The number of entries that were scanned to find them. */
+  readonly scanCount: number;
   /** The round in which the write was last sent (`WriteOrder.beginRound`). */
   round: number;
-  /** Whether a write that only deletes keys follows this one. */
-  precedesDeletion: boolean;
 }
 
 export interface PendingRequest {
@@ -195,7 +195,7 @@ export function mayApplyTwice(request: PendingRequest): boolean {
 
 /**
  * Whether an earlier attempt of this write may take effect. A write with an unknown outcome releases its
- * sequence number only if that is ruled out (`mustRenumberAfter`).
+ * sequence number only if that is ruled out (`mustRenumber`).
  */
 export function hasUnknownAttempt(request: PendingRequest): boolean {
   return request.outcomeUnknown && (request.slot !== null || request.payload.kind === 'repeat');

@@ -14,7 +14,13 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { RequestOrder } from '../../../wire/operations/session-prefix.ts';
+import type { WriteScope } from '../../../wire/operations/write-scope.ts';
 import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_IN_FLIGHT_WRITES } from '../rules/timeouts-and-limits.ts';
+
+interface FailedWrite {
+  readonly arrival: number;
+  readonly scope: WriteScope;
+}
 
 export class SequenceWindow {
   readonly session: bigint;
@@ -28,7 +34,7 @@ export class SequenceWindow {
   /** The writes that failed with outcome `unknown`, each with the value of `#sendCount` at that time. */
   readonly #unknown = new Map<number, number>();
   /** The writes that failed with outcome `unknown`, until a write that cancels them has succeeded. */
-  readonly #uncanceled = new Set<number>();
+  readonly uncanceled = new Map<number, FailedWrite>();
   #sendCount = 0;
   /**
    * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many
@@ -114,20 +120,7 @@ export class SequenceWindow {
    * Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`.
    */
   unknown(sequence: number): void {
-    if (sequence <= this.#through) return;
-    this.#unknown.set(sequence, this.#sendCount);
-    this.#uncanceled.add(sequence);
-  }
-
-  /** Returns the failed writes that the write numbered `sequence` must cancel. */
-  uncanceledBefore(sequence: number): readonly number[] {
-    if (this.#uncanceled.size === 0) return [];
-    for (const failed of this.#uncanceled) if (failed <= this.#through) this.#uncanceled.delete(failed);
-    return [...this.#uncanceled].filter((failed) => failed < sequence);
-  }
-
-  confirmCanceled(sequences: readonly number[]): void {
-    for (const sequence of sequences) this.#uncanceled.delete(sequence);
+    if (sequence > this.#through) this.#unknown.set(sequence, this.#sendCount);
   }
 
   /**
@@ -224,7 +217,12 @@ export class WriteSequence {
 
   /** Returns the order to send with this write; undefined if it neither follows nor cancels a write. */
   orderAfter(predecessors: readonly number[]): RequestOrder | undefined {
-    const canceled = this.#sequences.uncanceledBefore(this.sequence);
+    const { uncanceled, oldest } = this.#sequences;
+    const canceled: number[] = [];
+    for (const failed of uncanceled.keys()) {
+      if (failed < oldest) uncanceled.delete(failed);
+      else if (failed < this.sequence) canceled.push(failed);
+    }
     this.#canceled ??= canceled;
     if (predecessors.length + canceled.length === 0) return undefined;
     return {
@@ -235,7 +233,19 @@ export class WriteSequence {
 
   /** Records that this write has succeeded, and so has canceled the failed writes that it names. */
   succeeded(): void {
-    this.#sequences.confirmCanceled(this.#canceled ?? []);
+    for (const sequence of this.#canceled ?? []) this.#sequences.uncanceled.delete(sequence);
+  }
+
+  /** Makes the writes with higher numbers cancel this one. */
+  cancelLater(write: FailedWrite): void {
+    this.#sequences.uncanceled.set(this.sequence, write);
+  }
+
+  /** Returns the failed writes that this one cannot cancel, because their numbers are higher. */
+  uncanceledAbove(): readonly FailedWrite[] {
+    return [...this.#sequences.uncanceled]
+      .filter(([failed]) => failed > this.sequence)
+      .map(([, write]) => write);
   }
 
   get isOldest(): boolean {

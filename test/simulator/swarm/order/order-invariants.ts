@@ -18,7 +18,7 @@ const AT_MOST_ONCE = 'a write is applied at most once';
 // Guarantees: WRITE-2
 const TRUE_OUTCOME = 'a client reports the true outcome of a write';
 // Guarantees: WRITE-5
-const CALL_ORDER = 'writes that share a key or lease take effect in call order';
+const CALL_ORDER = 'writes that share a key take effect in call order';
 // Guarantees: WRITE-5
 const FAILURE_IS_FINAL = 'a failed write never takes effect after a later one';
 const SUCCEEDS = 'a write succeeds on a healthy cluster';
