@@ -106,15 +106,20 @@ class StoredResponses {
    * never be applied.
    */
   record(requests: readonly CommittedRequest[], responses: readonly OperationResponse[]): boolean {
-    const numbers = requests.flatMap((request, ordinal) => storedSequenceKeys(request, responses[ordinal]));
     const before = this.#numbers.size;
-    for (const number of numbers) this.#numbers.add(number);
+    for (const [ordinal, request] of requests.entries()) {
+      const numbers = storedSequenceKeys(request, responses[ordinal]);
+      // A duplicate gets its stored response, and cancels nothing.
+      if (numbers.length === 0 || this.#numbers.has(numbers[0] ?? '')) continue;
+      for (const number of numbers) this.#numbers.add(number);
+    }
     return this.#numbers.size > before;
   }
 }
 
+/** Returns the request's own number first, and then those of the writes that it cancels. */
 function storedSequenceKeys(
-  { session, sequence, operation }: CommittedRequest,
+  { session, sequence, operation, order }: CommittedRequest,
   response: OperationResponse | undefined,
 ): string[] {
   if (response === undefined) return [];
@@ -123,7 +128,8 @@ function storedSequenceKeys(
     return isMarked ? [`${operation.session}/${operation.sequence}`] : [];
   }
   const isStored = session !== 0n && !(operation.type in SESSION_MODELS) && !isRejectedBySession(response);
-  return isStored ? [`${session}/${sequence}`] : [];
+  const distances = isStored ? [0, ...(order?.canceled ?? [])] : [];
+  return distances.map((distance) => `${session}/${sequence - distance}`);
 }
 
 export function isRejectedBySession(response: OperationResponse): boolean {
