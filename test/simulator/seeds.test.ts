@@ -200,7 +200,7 @@ test('writes that are not awaited meet every kind of gap and fault', LONG, async
   const gaps = ['PERMISSION_DENIED', 'VALUE_TOO_LARGE', 'NO_SPACE', 'OVERLOADED', 'ABORTED', 'TIMEOUT'];
   const expected = [
     ...gaps.map((code) => `ordered writes that failed with ${code}`),
-    ...['crash', 'transfer', 'failed transfer', 'paused client'].map(
+    ...['crash', 'transfer', 'failed transfer', 'paused client', 'late writes'].map(
       (fault) => `ordered writes during: ${fault}`,
     ),
     'ordered writes resolved as applied',

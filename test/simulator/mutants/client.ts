@@ -181,6 +181,15 @@ export const CLIENT: readonly Mutant[] = [
     },
   },
   {
+    name: 'client-order-misses-renumbered-failure',
+    effect:
+      'A retry with a new number fails, and takes effect after the later write, which has a lower number.',
+    file: 'src/client/engine/sessions/session-writes.ts',
+    find: 'failed.arrival < arrival &&',
+    replace: 'failed.arrival > arrival &&',
+    detector: { test: 'test/unit/client/engine-order.test.ts' },
+  },
+  {
     name: 'client-timeout-says-not-applied',
     effect:
       'A write without a response is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',

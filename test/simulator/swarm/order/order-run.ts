@@ -36,6 +36,7 @@ const FAULTS = [
   'failed transfer',
   'full store',
   'paused client',
+  'late writes',
 ] as const;
 /** With these limits of open writes, nodes reject a part of most bursts with OVERLOADED. */
 const LOW_LIMITS = { minOpenLimit: 4, initialOpenLimit: 4 };
@@ -149,6 +150,15 @@ export class OrderRun extends OperatorScenario {
       await this.#load(clients);
       for (const node of nodes) node.setFreeSpace(null);
       await operator.pause(1_000);
+    } else if (kind === 'late writes') {
+      // Writes fail on their way to the leader, and arrive after the client has sent later ones elsewhere.
+      const leader = nodes.find(({ isLeader }) => isLeader) ?? draws.pick(nodes);
+      const links = HOSTS.map((from) => ({ from, to: leader.id }));
+      this.network.conditions.setDistance(links, draws.between(1_500, 3_000));
+      await this.#load(clients);
+      await operator.pause(1_000);
+      await this.#load(clients);
+      this.network.conditions.setDistance([], 0);
     } else if (kind === 'paused client') {
       const { machine } = draws.pick(clients);
       const forMs = draws.between(100, 8_000);
