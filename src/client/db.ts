@@ -37,8 +37,8 @@ const NO_OPTIONS = {};
  * {@link CallOptions} lists the codes that any request can fail with.
  *
  * **Bursts.** The client sends about 1,000 requests at a time, and queues the others in call order. Lease
- * renewals and job outcomes bypass the queue, and reads bypass its writes. When the queue holds 256 MiB (keys,
- * values, and 1 KiB per call), further calls reject with `OVERLOADED`.
+ * renewals and job outcomes bypass the queue, and reads bypass its writes. When the queue holds 256 MiB
+ * (keys, values, and 1 KiB per call), further calls reject with `OVERLOADED`.
  *
  * **Long-running calls.** `work`, `lead`, `keepRegistered`, `watch`, `observe` and `cache` continue through
  * outages, restarts and membership changes, so they need no retry loop. They fail only with errors that a

@@ -1,6 +1,6 @@
 /**
- * Executes the operations and queries of sessions, and makes the requests of a session take effect once and in
- * order.
+ * Executes the operations and queries of sessions, and makes the requests of a session take effect once and
+ * in order.
  */
 import type { HandlerResult, OperationHandlers, SessionName } from '../../ops/index.ts';
 import { failureResponse } from '../contract/failure-response.ts';
@@ -23,8 +23,8 @@ type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
 
 /**
  * Deduplicates and orders a request that belongs to a session. Returns the stored response if the request was
- * executed before, or a failure if the session rejects the request. If the request is new, returns the room for its
- * response in bytes: it must then be executed, and its response stored.
+ * executed before, or a failure if the session rejects the request. If the request is new, returns the room
+ * for its response in bytes: it must then be executed, and its response stored.
  */
 export function admitToSession(
   state: SessionTableState,

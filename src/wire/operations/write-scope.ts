@@ -3,7 +3,8 @@
  * call order if their scopes overlap (WRITE-5).
  *
  * Each lease has a range of its own, above all keys. A grant or revocation covers that range, and a put with
- * the lease one key in it. So such puts are ordered with the grant and the revocation, but not with each other.
+ * the lease one key in it. So such puts are ordered with the grant and the revocation, but not with each
+ * other.
  */
 import type { Operation, TxnStep } from '../../ops/index.ts';
 import { type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';

@@ -54,7 +54,9 @@ export class WriteDuplicator {
   }
 }
 
-/** Such a response proves to the SDK that its only attempt has failed, which a duplicate would make untrue. */
+/**
+ * Such a response proves to the SDK that its only attempt has failed, which a duplicate would make untrue.
+ */
 function isOutOfOrder(response: OperationResponse): boolean {
   return response.type === 'failure' && response.failure.code === 'OUT_OF_ORDER';
 }

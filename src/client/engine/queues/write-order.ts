@@ -21,8 +21,9 @@ import type { PendingRequest, WritePlace } from '../state/request.ts';
 type PlacesByName = Map<string, WritePlace>;
 
 /**
- * Ranges are compared with all entries, so a backlog of them would take quadratic time and memory. No write is
- * added while the pending ones have scanned this many entries together. 1,000 ranges in flight need a quarter.
+ * Ranges are compared with all entries, so a backlog of them would take quadratic time and memory. No write
+ * is added while the pending ones have scanned this many entries together. 1,000 ranges in flight need a
+ * quarter.
  */
 const MAX_SCAN_COUNT = 4_000_000;
 

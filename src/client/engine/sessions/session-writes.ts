@@ -88,8 +88,8 @@ export function releaseSequence(request: PendingRequest): void {
 
 /**
  * Whether an earlier write with the same key has released the sequence number to which this write's attempts
- * refer. Those attempts can never be executed, so the write can safely take a new number. It needs one, because
- * it can follow or cancel only lower numbers. The earlier write may have failed since.
+ * refer. Those attempts can never be executed, so the write can safely take a new number. It needs one,
+ * because it can follow or cancel only lower numbers. The earlier write may have failed since.
  */
 export function mustRenumber(
   { slot, payload, arrival }: PendingRequest,

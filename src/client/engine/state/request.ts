@@ -8,7 +8,8 @@
  *                   └────────────┘ its node no longer responds, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no
- * definite response (`hasUnknownAttempt`). A queued write may also wait for its predecessors (write-order.ts).
+ * definite response (`hasUnknownAttempt`). A queued write may also wait for its predecessors
+ * (write-order.ts).
  */
 import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';

@@ -17,8 +17,8 @@ export interface UsableConnections {
   /** The highest term for which any connected node reports a leader. */
   readonly term: number;
   /**
-   * The one connection that writes use, so that they seldom overtake their predecessors. It leads to the leader
-   * or to a node that forwards to the leader. Null if there is no such connection.
+   * The one connection that writes use, so that they seldom overtake their predecessors. It leads to the
+   * leader or to a node that forwards to the leader. Null if there is no such connection.
    */
   readonly writeLink: NodeConnection | null;
 }

@@ -37,7 +37,9 @@ export function putOf(key: string, value: string): PutOperation {
   return { type: 'put', key: bytes(key), value: bytes(value), ...NO_CONDITIONS };
 }
 
-/** Returns the next few writes of a client. Each operation contains `mark`, which must be unique and positive. */
+/**
+ * Returns the next few writes of a client. Each operation contains `mark`, which must be unique and positive.
+ */
 export function drawWrites(draws: RandomStream, client: string, mark: number): readonly DrawnWrite[] {
   const prefix = `${ALLOWED_PREFIX}${client}/`;
   const keys = KEYS.map((name) => prefix + name);

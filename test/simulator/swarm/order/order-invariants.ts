@@ -27,7 +27,9 @@ export interface Write {
   /** The position in the order of the calls. */
   readonly id: number;
   readonly client: string;
-  /** The keys and leases that the operation names. A range stands for all keys of the run that it contains. */
+  /**
+   * The keys and leases that the operation names. A range stands for all keys of the run that it contains.
+   */
   readonly names: readonly string[];
   /** Null while the call is pending. `nextId` is the ID of the first write that was called afterward. */
   settled: { readonly outcome: QuorateError['outcome']; readonly nextId: number } | null;

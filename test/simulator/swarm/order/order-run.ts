@@ -1,7 +1,7 @@
 /**
  * One run in which SDK clients send writes of every kind without awaiting them. Some never reach the log,
- * because they are denied, too large, aborted, timed out, or rejected for lack of space or capacity. Meanwhile
- * nodes and clients fail or pause, and leadership is transferred, with and without success.
+ * because they are denied, too large, aborted, timed out, or rejected for lack of space or capacity.
+ * Meanwhile nodes and clients fail or pause, and leadership is transferred, with and without success.
  */
 import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
