@@ -1,4 +1,4 @@
-/** Draws the writes of `OrderRun`: every kind of write, on a few keys, and writes that the nodes reject. */
+/** Draws the writes of `OrderRun`: many kinds of write, on a few keys, and writes that the nodes reject. */
 import type { Operation, PutOperation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { bytes } from '../../workload/requests/keys.ts';

@@ -1,5 +1,5 @@
 /**
- * One run in which SDK clients send writes of every kind without awaiting them. Some never reach the log,
+ * One run in which SDK clients send writes of many kinds without awaiting them. Some never reach the log,
  * because they are denied, too large, aborted, timed out, or rejected for lack of space or capacity.
  * Meanwhile nodes and clients fail or pause, and leadership is transferred, with and without success.
  */
