@@ -85,7 +85,8 @@ describe.each(MANAGERS)(
       await mkdir(path.join(registry.dir, name));
       await save('package.json', '{}');
       if (name === 'pnpm') {
-        await save('pnpm-workspace.yaml', await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn'));
+        const settings = await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn');
+        await save('pnpm-workspace.yaml', settings.replace(/ *# Only for testcontainers.*/su, ''));
       } else if (name === 'yarn') {
         await save('.yarnrc.yml', /npmPreapproved[^`]+/u.exec(readText('docs/guide/runtimes.md'))?.[0] ?? '');
       }
@@ -116,6 +117,9 @@ describe.each(MANAGERS)(
     });
 
     test('a clean install with the test libraries succeeds', async () => {
+      if (name === 'pnpm') {
+        await save('pnpm-workspace.yaml', await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn'));
+      }
       const libraries = 'quorate-kv-client testcontainers vitest vite express-session';
       await shell(name, `${add} ${libraries}; rm -rf node_modules .pnp.*; ${reinstall}`);
       // Jest has install scripts of its own.
