@@ -1,7 +1,7 @@
 /** Generates the API reference from the doc comments of the public entry points. */
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
-import { Application, CommentTag, Converter, ReflectionFlag } from 'typedoc';
+import { Application, CommentTag, Converter, ReflectionFlag, ReflectionKind } from 'typedoc';
 
 import { API_NAVIGATION, PAGES, ROOT } from './paths.mjs';
 import { FIRST_API_GROUP } from './sidebar.mjs';
@@ -61,6 +61,11 @@ export async function generateApiReference() {
   const app = await Application.bootstrapWithPlugins(OPTIONS);
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const module of project.children) module.name = ENTRY_POINTS.get(module.name) ?? module.name;
+    // The index describes a function by its first overload, but the compiler needs special cases first. The
+    // ordinary overloads are those with an example.
+    for (const { signatures } of project.getReflectionsByKind(ReflectionKind.Function)) {
+      signatures?.sort((a, b) => Number(hasExample(b)) - Number(hasExample(a)));
+    }
     for (const name of FIRST_EXPORTS) {
       const reflection = project.getChildByName(['quorate-kv', name]);
       // The doc comment of a function belongs to its signature.
@@ -81,4 +86,8 @@ export async function generateApiReference() {
   // In the repository, the entry page cannot link to pages that exist only on the site.
   const links = [...ENTRY_POINTS.values()].map((name) => `- [\`${name}\`](/api/${name}/index.md)\n`);
   appendFileSync(path.join(PAGES, 'docs/reference/api.md'), `\n## Browse the reference\n\n${links.join('')}`);
+}
+
+function hasExample(signature) {
+  return signature.comment?.getTag('@example') !== undefined;
 }

@@ -13,8 +13,18 @@ export const search = {
         // Short words are too similar for typo tolerance: "lock" would find "clock".
         fuzzy: (term) => (term.length > 5 ? 0.2 : false),
         boost: { title: 8, titles: 2, text: 1 },
-        // API pages and release notes come after all guides.
-        boostDocument: (id) => (/\/api\/|\/CHANGELOG/u.test(id) ? 0.001 : 1),
+        boostDocument: (id, term, section) => {
+          // API pages and release notes come after all guides.
+          if (/\/api\/|\/CHANGELOG/u.test(id)) return 0.001;
+          // The best place to start is a page that is named after the term, as locks.html is after "lock",
+          // and especially its introduction, which has no parent titles.
+          const words = /([\w-]+)\.html/u.exec(id)?.[1].split('-') ?? [];
+          if ([term, `${term}s`, `${term}es`].some((form) => words.includes(form))) {
+            return section.titles.length === 0 ? 8 : 2;
+          }
+          // The reference has many short headings, such as "lease grant", which would outrank the guides.
+          return id.includes('/reference/') ? 0.5 : 1;
+        },
       },
     },
   },

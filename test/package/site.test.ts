@@ -111,6 +111,21 @@ test.each([
   expect((await search(term)).slice(0, 3)).toContain(`/docs/${expected}.html`);
 });
 
+test.each([
+  ['transaction', 'guide/transactions'],
+  ['transactions', 'guide/transactions'],
+  ['lock', 'guide/locks'],
+  ['watch', 'guide/watches'],
+  ['lease', 'guide/leases'],
+  ['queue', 'guide/queues'],
+  ['timeout', 'guide/error-handling'],
+  ['backup', 'operate/backup'],
+  ['metrics', 'reference/metrics'],
+  ['historyRetentionMs', 'reference/settings'],
+])('a search for "%s" finds %s first', async (term, expected) => {
+  expect((await search(term))[0]).toBe(`/docs/${expected}.html`);
+});
+
 test('search ranks API pages after the guides, and omits the internals', async () => {
   const results = await search('startTestCluster');
   await checkLayout(page, 'site-search');
@@ -156,6 +171,28 @@ test('the API reference starts with connect and Db', async () => {
   expect(listed.slice(0, 2)).toEqual(['connect', 'Db']);
   const sidebar = await page.locator('.VPSidebar a:visible').allInnerTexts();
   expect(sidebar.slice(0, 3)).toEqual(['quorate-kv', 'connect', 'Db']);
+});
+
+test.each([
+  ['quorate-kv', 'connect', 'Connects to a cluster and returns a client.'],
+  ['quorate-kv', 'json', 'Returns a codec that stores values as JSON.'],
+  ['quorate-kv/msgpack', 'msgpack', 'Returns a codec that stores values as MessagePack.'],
+])('the index of %s describes %s by its ordinary overload', async (entry, name, summary) => {
+  await page.goto(`api/${entry}/`);
+  const row = page.locator('main tr', { has: page.getByRole('link', { name, exact: true }) });
+  expect(await row.innerText()).toContain(summary);
+});
+
+test('no example of a guide scrolls sideways at 1360 pixels', async () => {
+  await page.setViewportSize({ width: 1360, height: 900 });
+  const scrolling: string[] = [];
+  for (const guide of paths('docs/guide')) {
+    expect((await page.goto(guide.replace(/md$/u, 'html')))?.status()).toBe(200);
+    const blocks = await page.evaluate<string[]>(`[...document.querySelectorAll('main pre')]
+      .filter((pre) => pre.scrollWidth > pre.clientWidth).map((pre) => pre.textContent)`);
+    scrolling.push(...blocks.map((block) => `${guide}: ${block}`));
+  }
+  expect(scrolling).toEqual([]);
 });
 
 test.each([390, 1280, 1440])(
