@@ -130,7 +130,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     const response = await this.#sendAndAwaitResponse(request);
     if (response.type !== 'writeResponse') throw unexpectedResponseError('write', response);
     const { response: reply, term } = response;
-    if (reply.type === 'failure') throw errorFromFailure(reply.failure);
+    if (reply.type === 'failure') throw errorFromFailure(reply.failure, operation);
     return { response: reply, term };
   }
 

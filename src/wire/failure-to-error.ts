@@ -1,5 +1,14 @@
 /** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
-import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-types.ts';
+import type {
+  Condition,
+  Failure,
+  KvRecord,
+  Operation,
+  QuotaFailure,
+  TxnStep,
+} from '../kv/contract/operation-and-query-types.ts';
+import { isBytes } from './bytes/is-bytes.ts';
+import { lenientDecoder } from './bytes/text-coders.ts';
 import { errorWithHint, QuorateError } from './errors.ts';
 
 export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
@@ -12,11 +21,14 @@ export function errorFromFailedMessage(
   return new QuorateError(code, message, { outcome, details });
 }
 
-/** Returns the error for an operation or read that the state machine has rejected. */
-export function errorFromFailure(failure: Failure): QuorateError {
+/**
+ * Returns the error for an operation or read that the state machine has rejected. With the `operation`, the
+ * error for a failed condition names the key and the condition.
+ */
+export function errorFromFailure(failure: Failure, operation?: Operation | TxnStep): QuorateError {
   switch (failure.code) {
     case 'CONFLICT':
-      return conflictError(failure.current?.modRevision ?? 0);
+      return conflictError(failure.current, operation);
     case 'FENCED':
       return fencedError(failure.current ?? 0);
     case 'NOT_A_COUNTER':
@@ -35,7 +47,7 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'DUPLICATE_KEY':
       return new QuorateError('DUPLICATE_KEY', 'duplicate key in transaction');
     case 'TXN_FAILED': {
-      const { code, message, details } = errorFromFailure(failure.cause);
+      const { code, message, details } = errorFromFailure(failure.cause, stepAt(operation, failure.at));
       return new QuorateError(code, `${failure.at}: ${message}`, { details: { ...details, at: failure.at } });
     }
     case 'RESULT_TOO_LARGE': {
@@ -130,8 +142,47 @@ function fencedError(current: number): QuorateError {
   });
 }
 
-function conflictError(currentRevision: number): QuorateError {
-  const found = currentRevision === 0 ? 'the key does not exist' : `the key has revision ${currentRevision}`;
-  const details = { currentRevision };
-  return new QuorateError('CONFLICT', `condition failed: ${found}`, { details });
+/** Returns the step of a transaction at a path such as `do[1].otherwise[0]`. */
+function stepAt(txn: Operation | TxnStep | undefined, path: string): Operation | TxnStep | undefined {
+  let step = txn;
+  for (const [, branch, index] of path.matchAll(/(\w+)\[(\d+)\]/gu)) {
+    if (step?.type !== 'txn' || (branch !== 'do' && branch !== 'otherwise')) return undefined;
+    step = step[branch][Number(index)];
+  }
+  return step;
+}
+
+function conflictError(current: KvRecord | null, write: Operation | TxnStep | undefined): QuorateError {
+  const currentRevision = current?.modRevision ?? 0;
+  const found = current === null ? 'does not exist' : `exists with revision ${currentRevision}`;
+  const target = write?.type === 'put' ? write.key : write?.type === 'delete' ? write.target : undefined;
+  if (
+    write === undefined ||
+    target === undefined ||
+    !('conditions' in write) ||
+    write.conditions.length === 0
+  ) {
+    return new QuorateError('CONFLICT', `condition failed: the key ${found}`, {
+      details: { currentRevision },
+    });
+  }
+  const key = lenientDecoder.decode(isBytes(target) ? target : target.start);
+  const hasVersion = current !== null && write.conditions.some(({ type }) => type === 'version');
+  const state = hasVersion ? `${found} and version ${current.version}` : found;
+  const required = write.conditions.map(describeCondition).join(' and ');
+  const message = `condition failed: the key ${JSON.stringify(key)} must ${required}, but it ${state}`;
+  return new QuorateError('CONFLICT', message, { details: { currentRevision } });
+}
+
+function describeCondition(condition: Condition): string {
+  switch (condition.type) {
+    case 'absent':
+      return 'be absent';
+    case 'present':
+      return 'be present';
+    case 'revision':
+      return `have revision ${condition.modRevision}`;
+    case 'version':
+      return `have version ${condition.version}`;
+  }
 }

@@ -96,7 +96,7 @@ describe('the error for a rejection by the state machine', () => {
           lease: 0n,
         },
       } as const,
-      'condition failed: the key has revision 7',
+      'condition failed: the key exists with revision 7',
       7,
     ],
   ])('contains the current revision if a condition failed', (failure, message, currentRevision) => {
