@@ -156,7 +156,8 @@ export class Entry<Out = Uint8Array> {
     const { key, createRevision, modRevision, version, lease, remainingMs } = this;
     const { value, error } = this.#shownValue();
     // The error message can quote the stored value, so it must not reach an HTTP response.
-    const shown = error === undefined ? { value } : { error: 'VALUE_INVALID' };
+    const decoded = error === undefined ? { value } : { error: 'VALUE_INVALID' };
+    const shown = this.#codec === IDENTITY_CODEC ? { value: textOrBytes(this.valueBytes) } : decoded;
     const fields = { key, ...shown, createRevision, modRevision, version, lease, remainingMs };
     return JSON.parse(JSON.stringify(fields, replaceNonJson));
   }
@@ -166,12 +167,10 @@ export class Entry<Out = Uint8Array> {
    * strip secrets.
    */
   #shownValue(): { readonly value?: unknown; readonly error?: string } {
-    const isRaw = this.#codec === IDENTITY_CODEC;
     try {
-      if (isRaw) return { value: strictDecoder.decode(this.valueBytes) };
       return Object.keys(this).includes('value') ? { value: this.value } : {};
     } catch (error) {
-      return isRaw ? { value: this.valueBytes } : { error: messageOf(error) };
+      return { error: messageOf(error) };
     }
   }
 
@@ -184,6 +183,14 @@ export class Entry<Out = Uint8Array> {
       const message = `the value of ${describeWaitQueue(this.key)} (revision ${this.modRevision}) cannot be decoded: ${why}`;
       throw new QuorateError('VALUE_INVALID', message, { cause });
     }
+  }
+}
+
+function textOrBytes(bytes: Uint8Array): string | Uint8Array {
+  try {
+    return strictDecoder.decode(bytes);
+  } catch {
+    return bytes;
   }
 }
 
