@@ -14,9 +14,9 @@ import type { ConnectOptions } from './arguments/options.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty variable
- * counts as unset. A `connect` with a URL reads no variable, so that the secrets of one cluster are never
- * sent to another.
+ * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty
+ * credential counts as unset. A `connect` with a URL reads no variable, so that the secrets of one cluster
+ * are never sent to another.
  */
 export function connectionFromEnvironment(
   env: Environment,
@@ -31,7 +31,11 @@ export function connectionFromEnvironment(
 }
 
 function endpointsOf(env: Environment): string {
-  const url = variable(env, 'QUORATE_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
+  const url = trimFileValue(env['QUORATE_ENDPOINTS'] ?? DEFAULT_ENDPOINTS);
+  if (url === '') {
+    const hint = 'give it a value, or unset it to use the default cluster';
+    throw invalidArgumentError('QUORATE_ENDPOINTS is set but empty', hint);
+  }
   try {
     parseEndpoints(stripUrlCredentials(url));
     return url;

@@ -23,8 +23,8 @@ test('connect reads the address and the credentials from the environment only if
   expect(node.hellos[1]?.client).toBe('mine');
 });
 
-test('an option replaces its variable, and an empty variable counts as unset', () => {
-  const env = { QUORATE_ENDPOINTS: '', QUORATE_TLS: 'certs', QUORATE_USER: 'ann:a:b' };
+test('an option replaces its variable, and an empty credential counts as unset', () => {
+  const env = { QUORATE_ACCESS_TOKEN: '', QUORATE_TLS: 'certs', QUORATE_USER: 'ann:a:b' };
   expect(connectionFromEnvironment(env, {})).toEqual([
     DEFAULT_ENDPOINTS,
     { tls: 'certs', user: 'ann', password: 'a:b' },
@@ -34,6 +34,7 @@ test('an option replaces its variable, and an empty variable counts as unset', (
 
 test.each([
   [{ QUORATE_ENDPOINTS: 'http://a' }, /^QUORATE_ENDPOINTS: unsupported URL scheme http:\/\/; use quorate:/u],
+  [{ QUORATE_ENDPOINTS: '' }, /^QUORATE_ENDPOINTS is set but empty/u],
   [{ QUORATE_USER: 'secret' }, /^QUORATE_USER must be NAME:PASSWORD$/u],
   [{ QUORATE_USER: 'a:b', QUORATE_ACCESS_TOKEN: 't' }, /not both$/u],
 ])('the error for %o names the variable', (env, message) => {
