@@ -8,9 +8,8 @@ import {
   stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
-import { HAS_DEADLINES } from './arguments/has-deadlines.ts';
 import type { ConnectOptions } from './arguments/options.ts';
-import { Db } from './db.ts';
+import { createDb, type Db } from './db.ts';
 import { EngineDriver } from './requests/driver.ts';
 import type { Platform } from './requests/platform.ts';
 
@@ -30,7 +29,7 @@ export async function connectWithPlatform(
   const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };
   const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
-  return new Db(driver, timeoutMs, platform.label(), HAS_DEADLINES in options);
+  return createDb(driver, timeoutMs, platform.label());
 }
 
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */

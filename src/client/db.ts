@@ -1,14 +1,17 @@
 import type { QuorateError } from '../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../wire/extra-arguments.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
+import { reportCallers } from './arguments/caller-stack.ts';
 import { checkArguments, checkFunction, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
-import { KeyspaceView } from './arguments/keyspace-view.ts';
+import { KeyspaceView, VIEW_PROPERTY } from './arguments/keyspace-view.ts';
 import type { CallOptions } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
+import type { CoordinationContext } from './coordination/lock-handle.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
 import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
+import { LeaseRenewer } from './leases/lease-renewer.ts';
 import { Leases } from './leases/leases.ts';
 import { Sessions } from './leases/sessions.ts';
 import { Namespace } from './namespace.ts';
@@ -52,11 +55,13 @@ const NO_OPTIONS = {};
  * data was replaced by an older copy, all further calls fail with `HISTORY_FORKED`.
  */
 export class Db extends Namespace implements AsyncDisposable {
+  readonly #context: CoordinationContext;
   readonly #calls: RequestSender;
   /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (db) => {
       const { available, clusterId, leader, endpoints } = db.status();
       const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
@@ -65,17 +70,27 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /** Applications call `connect` instead. @internal */
-  constructor(driver: EngineDriver, timeoutMs: number, label: string, hasDeadlines = false) {
-    const calls = new RequestSender(driver, timeoutMs, hasDeadlines);
-    const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
-    // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
-    const store = new Keyspace(new RequestSender(driver, timeoutMs, hasDeadlines), view);
-    super(
-      { store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), label },
-      view,
-    );
-    this.#calls = calls;
-    this.sessions = new Sessions(calls);
+  constructor(context: CoordinationContext) {
+    super(context, context.store[VIEW_PROPERTY]);
+    this.#context = context;
+    this.#calls = context.calls;
+    this.sessions = new Sessions(context.calls);
+  }
+
+  /**
+   * Returns a view of this client in which each call has a deadline, as {@link Namespace.withTimeout}
+   * describes. The view shares the client's connections and session, and closing it closes the client.
+   *
+   * @param timeoutMs - The deadline of each call in milliseconds; above 0 and at most 2^31 - 1.
+   * @example
+   * ```ts
+   * const api = db.withTimeout(3_000);
+   * await api.get('config/color');
+   * ```
+   */
+  override withTimeout(timeoutMs: number): Db {
+    checkArgumentCount(arguments, 1);
+    return new Db({ ...this.#context, calls: this.#calls.withTimeout(timeoutMs) });
   }
 
   /**
@@ -150,7 +165,7 @@ export class Db extends Namespace implements AsyncDisposable {
    */
   async close(): Promise<void> {
     checkNoOptions(arguments[0]);
-    await this.leases.revokeAll();
+    await this.#context.renewer.revokeAll();
     await this.#calls.driver.close();
   }
 
@@ -158,4 +173,26 @@ export class Db extends Namespace implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
+}
+
+/**
+ * Creates a client on `driver`. `timeoutMs` is the option of `connect`, and `label` the default label of its
+ * locks.
+ *
+ * @internal
+ */
+export function createDb(driver: EngineDriver, timeoutMs: number, label: string): Db {
+  const calls = new RequestSender(driver, timeoutMs);
+  const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
+  // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
+  const store = new Keyspace(new RequestSender(driver, timeoutMs), view);
+  const monitor = new LockKeyMonitor(store, calls);
+  return new Db({
+    calls,
+    store,
+    leases: new Leases(calls),
+    renewer: new LeaseRenewer(calls),
+    monitor,
+    label,
+  });
 }

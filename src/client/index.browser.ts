@@ -1,6 +1,7 @@
 /** The SDK's entry point for browsers. It uses the browser's built-in WebSocket. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { invalidArgumentError } from '../wire/errors.ts';
+import { withCallerStack } from './arguments/caller-stack.ts';
 import { checkArguments } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import { connectWithPlatform } from './connect.ts';
@@ -24,7 +25,7 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   if (options.tls !== undefined) {
     throw invalidArgumentError('tls is not supported in browsers');
   }
-  return await connectWithPlatform(browser, url, options);
+  return await withCallerStack('connect', connectWithPlatform(browser, url, options));
 }
 
 /** The subset of the browser's WebSocket class that this file uses. */

@@ -17,6 +17,8 @@ import { canonicalHost } from '../wire/names/networks.ts';
 import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
+import { withCallerStack } from './arguments/caller-stack.ts';
+import { checkOptionNames, checkTls } from './arguments/checked-options.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
@@ -31,7 +33,7 @@ import type {
   SocketEvents,
 } from './requests/platform.ts';
 import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts';
-import { readTlsDirectory } from './tls-directory.ts';
+import { checkCertificates, readCertificates } from './tls-certificates.ts';
 import { trace } from './tracing.ts';
 import { transactScope } from './transact-scope.ts';
 
@@ -65,6 +67,7 @@ export function connect(options: ConnectOptions): Promise<Db>;
  *   path prefix.
  * @param options - Credentials, the default timeout, and connection behavior.
  * @throws
+ * - `INVALID_ARGUMENT` if an option is invalid, such as a TLS key that does not match its certificate.
  * - `UNAVAILABLE` if no node responds within `timeoutMs`.
  * - `UNAUTHENTICATED` if all nodes reject the credentials.
  * - `WRONG_CLUSTER` if the addresses belong to two clusters, or not to the cluster with `clusterId`.
@@ -76,16 +79,26 @@ export function connect(options: ConnectOptions): Promise<Db>;
  * ```
  */
 export function connect(url?: string, options?: ConnectOptions): Promise<Db>;
-export async function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {
-  checkArgumentCount(arguments, 2);
+export function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {
+  return withCallerStack('connect', connectInNode(first, second, arguments));
+}
+
+async function connectInNode(
+  first: string | ConnectOptions | undefined,
+  second: ConnectOptions | undefined,
+  args: IArguments,
+): Promise<Db> {
+  checkArgumentCount(args, 2);
   const hasOnlyOptions = second === undefined && isOptions(first);
   const given = hasOnlyOptions ? first : second === undefined ? {} : second;
   const [url, options] =
     hasOnlyOptions || first === undefined
       ? connectionFromEnvironment(process.env, given)
       : [checkUrl(first), given];
-  // Read the certificate directory now, so that a wrong path is reported before any connection is attempted.
-  if (typeof options?.tls === 'string') readTlsDirectory(options.tls);
+  // Check the certificates now, so that a mistake in them is not reported as an unreachable cluster.
+  checkOptionNames('connect', options);
+  const tls = checkTls(options.tls);
+  if (tls !== null) checkCertificates(tls);
   return await connectWithPlatform(node, url, options);
 }
 
@@ -249,9 +262,10 @@ const parsedCertificates = new WeakMap<ClientCredentials, ParsedCertificates>();
  * renewed.
  */
 function loadCertificates(client: ClientCredentials, tls: string | TlsOptions): ClientOptions {
-  const { ca, cert, key } = typeof tls === 'string' ? readTlsDirectory(tls) : tls;
+  const { ca, cert, key } = readCertificates(tls);
   const known = parsedCertificates.get(client);
   if (known !== undefined && known.ca === ca && known.cert === cert && known.key === key) return known;
+  checkCertificates(tls);
   const parsed = { ca, cert, key, secureContext: createSecureContext({ ca, cert, key }) };
   parsedCertificates.set(client, parsed);
   return parsed;

@@ -1,4 +1,5 @@
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
+import { reportCallers } from './arguments/caller-stack.ts';
 import { checkArguments, checkOptionNames, optionsOfRead } from './arguments/checked-options.ts';
 import { type Codec, checkCodec } from './arguments/codec.ts';
 import type { RetryOptions } from './arguments/job-options.ts';
@@ -6,6 +7,7 @@ import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
+import { START_DEADLINE } from './arguments/start-deadline.ts';
 import type { DecodedValue, Value } from './arguments/values.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
@@ -27,7 +29,7 @@ import { keepRegistered, type RegistrationOptions } from './coordination/registr
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
-import type { Leases } from './leases/leases.ts';
+import { Leases } from './leases/leases.ts';
 
 const NO_OPTIONS = {};
 
@@ -47,6 +49,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   readonly fences: Fences;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
@@ -55,7 +58,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     super(context.calls, view);
     this.#context = context;
     this.#view = view;
-    this.leases = context.leases;
+    this.leases = new Leases(context.calls);
     this.fences = new Fences(context.calls, view);
   }
 
@@ -89,6 +92,38 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
+   * Returns a view of the same namespace in which each call has a deadline, as if it had been given this
+   * `timeoutMs`. A call's own `timeoutMs` takes precedence. The namespaces, codecs, queues and elections of
+   * the view inherit the deadline.
+   *
+   * The deadline does not apply to calls that have no timeout by default: waiting for a lock, leadership or
+   * job, and watches, caches, workers and registrations. Renewals, releases and job outcomes keep their own
+   * timeouts.
+   *
+   * @param timeoutMs - The deadline of each call in milliseconds; above 0 and at most 2^31 - 1.
+   * @example
+   * ```ts
+   * const orders = db.namespace('orders/').withTimeout(3_000);
+   * ```
+   */
+  withTimeout(timeoutMs: number): Namespace<In, Out> {
+    checkArgumentCount(arguments, 1);
+    return new Namespace({ ...this.#context, calls: this.#context.calls.withTimeout(timeoutMs) }, this.#view);
+  }
+
+  /**
+   * Starts this view's timeout as a deadline. The returned function gives a view with the time that is left,
+   * and throws `TIMEOUT` once none is.
+   *
+   * @internal
+   */
+  [START_DEADLINE](): () => Namespace<In, Out> {
+    const { calls } = this.#context;
+    const remaining = calls.deadline({ timeoutMs: calls.limits(NO_OPTIONS).timeoutMs });
+    return () => this.withTimeout(Math.ceil(remaining().timeoutMs));
+  }
+
+  /**
    * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys
    * attached to it are deleted. Use `keepRegistered` for a key that must come back after an outage.
    *
@@ -99,8 +134,10 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    */
   async lease(options: GrantOptions): Promise<Lease> {
     checkArgumentCount(arguments, 1);
-    const lease = await this.leases.grantRenewed(options);
-    lease.onUnobservedLoss = this.#context.calls.driver.warn;
+    checkOptionNames('grant', options);
+    const { calls, renewer } = this.#context;
+    const lease = await renewer.grant(calls.withLimits(options));
+    lease.onUnobservedLoss = calls.driver.warn;
     return lease;
   }
 

@@ -10,7 +10,7 @@ import type {
   SocketEvents,
 } from '../../src/client/requests/platform.ts';
 import { createBasePlatform } from '../../src/client/requests/platform.ts';
-import { readTlsDirectory } from '../../src/client/tls-directory.ts';
+import { readCertificates } from '../../src/client/tls-certificates.ts';
 
 const HANDSHAKE_MS = 1_000;
 
@@ -24,7 +24,7 @@ class TestSocket implements ClientSocket {
   readonly #socket: WebSocket;
 
   constructor(url: string, subprotocol: string, events: SocketEvents, line: ClientCredentials | null) {
-    const { ca, cert, key } = typeof line?.tls === 'string' ? readTlsDirectory(line.tls) : {};
+    const { ca, cert, key } = typeof line?.tls === 'string' ? readCertificates(line.tls) : {};
     const socket = new WebSocket(url, [subprotocol], {
       ca,
       cert,

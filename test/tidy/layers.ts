@@ -31,44 +31,44 @@ const SIMULATED = `admin api client etcd health kv migration ops raft server sto
  */
 // biome-ignore format: one row per line
 export const LAYERS: Readonly<Record<string, Layer>> = {
-  'src/base':                     { uses: ASYNC },
-  'src/base/open-file.ts':        { uses: HOST, packages: 'node:*' },
-  'src/base/system-clock.ts':     { uses: HOST, packages: 'node:*' },
+  'src/base':                       { uses: ASYNC },
+  'src/base/open-file.ts':          { uses: HOST, packages: 'node:*' },
+  'src/base/system-clock.ts':       { uses: HOST, packages: 'node:*' },
 
   // Pure code. .oxlintrc.json also denies it clocks, timers, promises and randomness.
-  'src/raft':                     {},
-  'src/ops':                      {},
-  'src/kv':                       { uses: 'ops' },
-  'src/wire':                     { uses: 'ops', types: 'kv raft', packages: 'msgpackr/*' },
+  'src/raft':                       {},
+  'src/ops':                        {},
+  'src/kv':                         { uses: 'ops' },
+  'src/wire':                       { uses: 'ops', types: 'kv raft', packages: 'msgpackr/*' },
 
   // The node.
-  'src/storage':                  { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* level valibot' },
-  'src/transport':                { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
-  'src/api':                      { uses: `wire ${ASYNC}`, types: 'kv' },
-  'src/etcd':                     { uses: `api wire ${HOST}`, types: 'kv transport', packages: 'node:* protobufjs/*' },
-  'src/server':                   { uses: `admin api etcd kv ops raft storage transport wire ${HOST}`,
-                                    packages: 'node:* bcryptjs leven pino valibot ws' },
+  'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* level valibot' },
+  'src/transport':                  { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
+  'src/api':                        { uses: `wire ${ASYNC}`, types: 'kv' },
+  'src/etcd':                       { uses: `api wire ${HOST}`, types: 'kv transport', packages: 'node:* protobufjs/*' },
+  'src/server':                     { uses: `admin api etcd kv ops raft storage transport wire ${HOST}`,
+                                      packages: 'node:* bcryptjs leven pino valibot ws' },
 
   // Code that also runs in browsers, and the few files of the SDK that only Node.js loads.
-  'src/admin':                    { uses: `wire ${ASYNC}`, packages: 'valibot' },
-  'src/health':                   { uses: `admin wire ${ASYNC}`, packages: 'valibot' },
-  'src/console':                  { uses: `admin client health wire ${ASYNC}`, packages: 'diff preact preact/* uplot valibot' },
-  'src/client':                   { uses: `wire ${ASYNC}` },
-  'src/client/msgpack':           { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
-  'src/client/stores':            { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
-  'src/client/index.ts':          CLIENT_IN_NODEJS,
-  'src/client/dns-lookup.ts':     CLIENT_IN_NODEJS,
-  'src/client/tls-directory.ts':  CLIENT_IN_NODEJS,
-  'src/client/tracing.ts':        CLIENT_IN_NODEJS,
-  'src/client/transact-scope.ts': CLIENT_IN_NODEJS,
+  'src/admin':                      { uses: `wire ${ASYNC}`, packages: 'valibot' },
+  'src/health':                     { uses: `admin wire ${ASYNC}`, packages: 'valibot' },
+  'src/console':                    { uses: `admin client health wire ${ASYNC}`, packages: 'diff preact preact/* uplot valibot' },
+  'src/client':                     { uses: `wire ${ASYNC}` },
+  'src/client/msgpack':             { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
+  'src/client/stores':              { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
+  'src/client/index.ts':            CLIENT_IN_NODEJS,
+  'src/client/dns-lookup.ts':       CLIENT_IN_NODEJS,
+  'src/client/tls-certificates.ts': CLIENT_IN_NODEJS,
+  'src/client/tracing.ts':          CLIENT_IN_NODEJS,
+  'src/client/transact-scope.ts':   CLIENT_IN_NODEJS,
 
   // Tools.
-  'src/migration':                { uses: `admin etcd kv ops wire ${HOST}`, packages: 'node:* @grpc/grpc-js' },
-  'src/testing':                  { uses: `admin client server transport wire ${HOST}`, packages: 'node:* testcontainers' },
-  'src/cli':                      { uses: `admin client health kv migration server transport/node-internals wire ${HOST}`,
-                                    packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 commander pino shlex string-width valibot' },
-  'test/simulator':               { uses: SIMULATED, packages: 'node:*' },
-  'test/simulator/command':       { uses: `cli ${SIMULATED}`, packages: 'node:* commander' },
+  'src/migration':                  { uses: `admin etcd kv ops wire ${HOST}`, packages: 'node:* @grpc/grpc-js' },
+  'src/testing':                    { uses: `admin client server transport wire ${HOST}`, packages: 'node:* testcontainers' },
+  'src/cli':                        { uses: `admin client health kv migration server transport/node-internals wire ${HOST}`,
+                                      packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 commander pino shlex string-width valibot' },
+  'test/simulator':                 { uses: SIMULATED, packages: 'node:*' },
+  'test/simulator/command':         { uses: `cli ${SIMULATED}`, packages: 'node:* commander' },
 };
 
 /** The parts of `src/server`. Each may import only those after it. */

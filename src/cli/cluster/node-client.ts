@@ -5,7 +5,7 @@ import { request as requestSecurely } from 'node:https';
 import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/dns-lookup.ts';
-import { readTlsDirectory } from '../../client/tls-directory.ts';
+import { readCertificates } from '../../client/tls-certificates.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { TLS_PROBE_TARGET, WANTS_PROGRESS } from '../../wire/versions.ts';
@@ -55,7 +55,7 @@ function directSenderFor(
     new Promise((resolve, reject) => {
       const progress = onProgress === undefined ? {} : { 'keep-alive': WANTS_PROGRESS };
       const options = { method, signal, headers: { ...headers, ...login, ...progress }, lookup, agent };
-      const { ca, cert, key } = tls === undefined ? {} : readTlsDirectory(tls);
+      const { ca, cert, key } = tls === undefined ? {} : readCertificates(tls);
       // The default of `rejectUnauthorized` depends on NODE_TLS_REJECT_UNAUTHORIZED.
       const request = isSecure(connection)
         ? requestSecurely(`https://${node}${target}`, { ...options, ca, cert, key, rejectUnauthorized: true })

@@ -5,7 +5,6 @@ import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 
-import { HAS_DEADLINES } from '../../client/arguments/has-deadlines.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
@@ -109,8 +108,8 @@ export function createOutput(io: Io, format?: OutputFormat): Output {
 export async function connectWithDeadlines(connection: ConnectionSettings, timeoutMs: number): Promise<Db> {
   const { connect } = await import('../../client/index.ts');
   // `lazy` delays connecting until the first request, so that one timeout covers both.
-  const options = { ...credentialsOf(connection), timeoutMs, lazy: true, [HAS_DEADLINES]: true };
-  return await connect(connection.endpoints, options);
+  const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
+  return db.withTimeout(timeoutMs);
 }
 
 export async function withClient(

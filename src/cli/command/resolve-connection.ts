@@ -41,6 +41,10 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
     accessToken: login.accessToken === undefined ? undefined : trimFileValue(login.accessToken),
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
+  if (resolved.tls !== undefined) {
+    const { checkCertificates } = await import('../../client/tls-certificates.ts');
+    checkCertificates(resolved.tls);
+  }
   // The commands that `doctor` prints repeat the flags whose source is `cli`.
   for (const field of CONNECTION_FIELDS) {
     command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 
-import { readTlsDirectory } from '../../client/tls-directory.ts';
+import { readCertificates } from '../../client/tls-certificates.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
@@ -49,7 +49,7 @@ export function quorateEtcdAddress(connection: ConnectionSettings): EtcdAddress 
   const scheme = isSecure(connection) ? 'https' : 'http';
   return {
     urls: parseEndpoints(endpoints).map((endpoint) => `${scheme}://${formatEndpoint(endpoint)}`),
-    tls: tls === undefined ? {} : readTlsDirectory(tls),
+    tls: tls === undefined ? {} : readCertificates(tls),
     login: accessToken === undefined ? loginOf(user) : { token: accessToken },
   };
 }

@@ -226,7 +226,7 @@ export function describeValue(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
-function checkTimeout(timeoutMs: number): number {
+export function checkTimeout(timeoutMs: number): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMER_MS) return timeoutMs;
   throw invalidArgumentError(
     `timeoutMs must be a positive number up to ${MAX_TIMER_MS}, not ${describeValue(timeoutMs)}`,
@@ -277,7 +277,7 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
  * Validates the `tls` option. The object is not copied, because its getters may later return renewed
  * certificates.
  */
-function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | null {
+export function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
   checkOptionNames('tls', tls);

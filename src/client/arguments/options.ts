@@ -19,7 +19,8 @@ export interface CallOptions {
    * 2^31 - 1. A call that would spend more than about half of this time in the client's queue may reject
    * immediately with `OVERLOADED`.
    *
-   * @defaultValue no deadline; the `timeoutMs` of `connect` limits the wait without progress
+   * @defaultValue the deadline of the view from `withTimeout`. Without one, the `timeoutMs` of `connect`
+   *   limits the wait without progress.
    */
   readonly timeoutMs?: number | undefined;
 
@@ -382,8 +383,8 @@ export interface ConnectOptions {
   /**
    * How long a call waits without progress, in milliseconds. Progress is a final response to one of the
    * call's requests or to a request that was queued earlier, so a burst of calls can take longer. It is also
-   * the deadline of `connect` itself. It does not apply to calls that have their own `timeoutMs`, or that
-   * wait for other clients, such as `lock`.
+   * the deadline of `connect` itself. It does not apply to calls that have a deadline from their own
+   * `timeoutMs` or from `withTimeout`, or that wait for other clients, such as `lock`.
    *
    * @defaultValue `5000`
    */

@@ -2,6 +2,7 @@ import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -50,6 +51,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #values: Keyspace<In, Out>;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
@@ -125,7 +127,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   ): Promise<void> {
     checkArguments('campaign', arguments, 3);
     checkFunction('the second argument of lead', work);
-    const { calls, leases } = this.#context;
+    const { calls, renewer } = this.#context;
     const wasClosed = calls.driver.isClosed;
     try {
       for (;;) {
@@ -140,7 +142,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
       // `work` can also throw CLOSED, of a cache or of another client.
       const isStopped =
         code === 'CLOSED'
-          ? !wasClosed && leases.isClosing
+          ? !wasClosed && renewer.isClosing
           : code === 'ABORTED' && options.signal?.aborted === true;
       if (!isStopped) throw error;
     }
@@ -175,7 +177,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
         const { cause, name }: Partial<Error> = Object(error);
         const isAbortError = error === reason || cause === reason || name === 'AbortError';
         if (isFenced(error)) driver.warn(error);
-        else if (!isAbortError) throw error;
+        else if (!isAbortError) throw fromApplication(error);
         return 'finished';
       }
       if (isTransient(error)) {
@@ -183,9 +185,9 @@ export class Election<In = Value, Out = DecodedValue<In>> {
         return 'failed';
       }
       if (await this.#isFencedOut(error, leadership, stop)) return 'lost';
-      throw error;
+      throw fromApplication(error);
     } finally {
-      if (leadership.lost.aborted && !this.#context.leases.isClosing) driver.warn(leadership.lost.reason);
+      if (leadership.lost.aborted && !this.#context.renewer.isClosing) driver.warn(leadership.lost.reason);
       // The listeners stay until after the release, because it may find that the lease has run out.
       await leadership.release();
       for (const each of undo) each();
@@ -219,7 +221,10 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   async #firstCandidate(options: ReadOptions): Promise<Entry<Out> | undefined> {
-    const first = this.#values.scan({ prefix: this.#waitQueue }, { ...untraced(options), limit: 1 });
+    const first = this.#values.scan(
+      { prefix: this.#waitQueue },
+      { ...this.#context.calls.withLimits(untraced(options)), limit: 1 },
+    );
     for await (const leader of first) return leader;
     return undefined;
   }
@@ -278,6 +283,10 @@ export class Leadership<In = Value> extends LockHandle {
   readonly #context: CoordinationContext;
   readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
+  static {
+    reportCallers(this);
+  }
+
   /** Applications call `campaign` instead. @internal */
   constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
     super(context, held);
@@ -295,7 +304,7 @@ export class Leadership<In = Value> extends LockHandle {
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 2);
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
-    const terms = { ...untraced(options), keepLease: true, fence: this };
+    const terms = { ...this.#context.calls.limits(untraced(options)), keepLease: true, fence: this };
     const written = this.#values.put(sequentialKey, value, terms);
     await namedCall(this.#context.calls, 'proclaim', this.waitQueue, written);
   }

@@ -3,6 +3,7 @@
  * lock.
  */
 import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkOptionNames, optionsOfRead } from '../arguments/checked-options.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
@@ -41,6 +42,10 @@ const NO_OPTIONS = {};
 export class Fences {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<never, unknown>;
+
+  static {
+    reportCallers(this);
+  }
 
   /** Applications use `db.fences` instead. @internal */
   constructor(calls: RequestSender, view: KeyspaceView<never, unknown>) {

@@ -171,7 +171,7 @@ export async function forceRelease(
   );
   const fence = { waitQueue: kind === 'semaphore' ? key : prefix, token };
   try {
-    const deletion = store.delete(key, { ...untraced(options), fence });
+    const deletion = store.delete(key, { ...calls.limits(untraced(options)), fence });
     return (await namedCall(calls, 'forceRelease', prefix, deletion)).deleted > 0;
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FENCED') return false;

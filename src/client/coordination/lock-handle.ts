@@ -2,11 +2,13 @@
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Value } from '../arguments/values.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
+import type { LeaseRenewer } from '../leases/lease-renewer.ts';
 import type { Leases } from '../leases/leases.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
@@ -15,10 +17,12 @@ import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /** The client components that locks, elections, semaphores and queues share. */
 export interface CoordinationContext {
+  /** Has the timeout of the view. All other components belong to the client, and have its timeout. */
+  readonly calls: RequestSender;
   /** The whole store, without a codec. */
   readonly store: Keyspace<Value, Uint8Array>;
-  readonly calls: RequestSender;
   readonly leases: Leases;
+  readonly renewer: LeaseRenewer;
   readonly monitor: LockKeyMonitor;
   /** The default for the `label` option: the text that identifies this client as a lock holder or waiter. */
   readonly label: string;
@@ -74,6 +78,7 @@ export class LockHandle implements AsyncDisposable {
   #released: Promise<void> | null = null;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => {
       const { kind = 'lock', name = it.waitQueue } = parseWaitQueue(it.waitQueue) ?? {};
       const state = it.#lease.checkLost() ? 'lost' : it.#released === null ? 'held' : 'released';
@@ -169,13 +174,13 @@ export async function acquireWithLease<T>(
 }
 
 async function attemptUntilDone<T>(
-  { calls, leases }: CoordinationContext,
+  { calls, renewer }: CoordinationContext,
   ttlMs: number,
   deadline: WaitDeadline,
   attempt: (lease: Lease) => Promise<T>,
 ): Promise<T> {
   for (;;) {
-    const lease = await deadline.repeat((limits) => leases.grantRenewed({ ttlMs, ...limits }));
+    const lease = await deadline.repeat((limits) => renewer.grant({ ttlMs, ...limits }));
     try {
       return await attempt(lease);
     } catch (error) {

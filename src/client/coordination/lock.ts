@@ -1,5 +1,6 @@
 /** Implements `lock`, `tryLock` and `withLock`. */
 import { QuorateError } from '../../wire/errors.ts';
+import { fromApplication } from '../arguments/caller-stack.ts';
 import { checkFunction } from '../arguments/checked-options.ts';
 import { acquireWithLease, type CoordinationContext, LockHandle, type LockOptions } from './lock-handle.ts';
 import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
@@ -25,7 +26,7 @@ export async function tryLock(
   options: LockOptions,
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
-  const limited = { ...options, ...context.calls.limits(options) };
+  const limited = context.calls.withLimits(options);
   return await acquireWithLease(
     context,
     'tryLock',
@@ -61,6 +62,8 @@ export async function withLock<Result>(
       const cause: unknown = held.lost.reason;
       const why = QuorateError.is(cause) ? cause.message : String(cause);
       throw new QuorateError('LOCK_LOST', `lock lost before the callback finished: ${why}`, { cause });
+    } catch (error) {
+      throw fromApplication(error);
     } finally {
       await held.release();
     }

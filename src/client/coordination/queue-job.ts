@@ -1,6 +1,7 @@
 /** The jobs of a queue as applications see them. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { toFence } from '../arguments/fence.ts';
@@ -122,6 +123,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   #completion: CompletionTarget | undefined;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
       return { id, type, attempt, maxAttempts, lastError, entry };
     });
@@ -136,7 +138,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.lastError = state.error;
     this.waitQueue = waitQueue;
     this.token = token;
-    this.#calls = context.calls;
+    this.#calls = context.calls.base;
     this.#claim = claim;
     this.#context = context;
   }

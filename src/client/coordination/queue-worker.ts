@@ -112,7 +112,7 @@ export class QueueWorker<Out> {
     options: WorkOptions<Out>,
   ) {
     checkOptionNames('work', options);
-    const { calls } = store.context;
+    const calls = store.context.calls.base;
     const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, label = store.context.label } = options;
     if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
     checkFunction('onError', options.onError ?? handler);
@@ -164,7 +164,7 @@ export class QueueWorker<Out> {
     while (!signal.aborted) {
       try {
         const terms = untraced({ ttlMs: this.#ttlMs, signal });
-        const lease = await this.#repeat(signal, () => this.#store.context.leases.grantRenewed(terms));
+        const lease = await this.#repeat(signal, () => this.#store.context.renewer.grant(terms));
         await this.#useLease(new QueueClaims(this.#store, lease, this.#owner));
       } catch (error) {
         const named = QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : undefined;

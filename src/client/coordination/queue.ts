@@ -2,6 +2,7 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import {
   checkArguments,
   checkFunction,
@@ -76,6 +77,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #store: QueueStore<Out>;
   readonly #target: PushTarget<In>;
   #lastTakeWasSuspect = false;
+
+  static {
+    reportCallers(this);
+  }
 
   /** Applications call `db.queue` instead. @internal */
   constructor(

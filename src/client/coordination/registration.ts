@@ -73,10 +73,10 @@ async function* registerUntilStopped(
   registration: Registration,
   options: RegistrationOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
-  const { calls, leases } = context;
+  const { calls, renewer } = context;
   const { signal } = options;
   const wasClosed = calls.driver.isClosed;
-  const isStopped = (): boolean => signal?.aborted === true || (leases.isClosing && !wasClosed);
+  const isStopped = (): boolean => signal?.aborted === true || (renewer.isClosing && !wasClosed);
   let timeoutMs: number | undefined;
   let failureCount = 0;
   do {
@@ -91,7 +91,7 @@ async function* registerUntilStopped(
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
       timeoutMs =
-        error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.limits({}).timeoutMs) : undefined;
+        error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.base.limits({}).timeoutMs) : undefined;
       failureCount += 1;
       yield named;
     }
@@ -107,7 +107,7 @@ async function* registerUntilStopped(
  * new lease would need two more writes from every client, just when the cluster is slow.
  */
 async function* registerOnce(
-  { calls, leases, store, monitor }: CoordinationContext,
+  { calls, renewer, store, monitor }: CoordinationContext,
   { key, value }: Registration,
   { ttlMs = DEFAULT_LOCK_TTL_MS, signal, timeoutMs }: RegistrationOptions & CallOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
@@ -115,7 +115,7 @@ async function* registerOnce(
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
-  const lease = await leases.grantRenewed(untraced({ ttlMs, signal, timeoutMs }));
+  const lease = await renewer.grant(untraced({ ttlMs, signal, timeoutMs }));
   let stopMonitoring: (() => void) | undefined;
   try {
     lease.onOverdue = () => {};

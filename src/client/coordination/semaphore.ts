@@ -7,6 +7,7 @@
  *   ~semaphore/exports#next/0000000000000061   waits for 57
  */
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import {
@@ -34,6 +35,7 @@ export class Semaphore {
   readonly #next: string;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 

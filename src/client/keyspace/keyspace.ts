@@ -3,6 +3,7 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import {
   type CheckedScanOptions,
   checkAmount,
@@ -40,7 +41,6 @@ import type {
   TransactOptions,
 } from '../arguments/options.ts';
 import type { DeleteRange, Range } from '../arguments/ranges.ts';
-import { START_DEADLINE } from '../arguments/start-deadline.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
@@ -90,10 +90,14 @@ const MAX_ATTEMPTS = 16;
 export class Keyspace<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<In, Out>;
-  readonly #toPutResult = (response: ResponseMessage): PutResult<Out> =>
-    toPutResult(unwrapWriteResponse('put', response), this.#view);
+  readonly #toPutResult = (response: ResponseMessage, put?: Operation): PutResult<Out> =>
+    toPutResult(unwrapWriteResponse('put', response, put), this.#view);
   readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
     this.#view.entryOrNone(recordsFromResponse(response)[0]);
+
+  static {
+    reportCallers(this, ['outsideTransaction']);
+  }
 
   /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
   constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
@@ -104,17 +108,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   /** @internal */
   get [VIEW_PROPERTY](): KeyspaceView<In, Out> {
     return this.#view;
-  }
-
-  /**
-   * Starts the client's `timeoutMs` as a deadline. The returned function gives the options for the next
-   * request, and throws `TIMEOUT` once the deadline has passed.
-   *
-   * @internal
-   */
-  [START_DEADLINE](): () => { readonly timeoutMs: number } {
-    const remaining = this.#calls.deadline({ timeoutMs: this.#calls.limits(NO_OPTIONS).timeoutMs });
-    return () => ({ timeoutMs: Math.ceil(remaining().timeoutMs) });
   }
 
   /**
@@ -149,15 +142,24 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   put(key: Key, value: In, options: PutOptions = NO_OPTIONS): Promise<PutResult<Out>> {
     let fence: Fence | undefined;
+    // Only a conditional put keeps its operation in memory until the response, for the error message.
+    let toResult = this.#toPutResult;
     // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
       checkArgumentCount(arguments, 3);
       this.#calls.checkOutsideTransact('put', 'tx.put');
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
+      const put = {
+        type: 'put',
+        key: this.#view.key(key),
+        value: this.#view.value(value),
+        ...terms,
+      } as const;
       fence = terms.fence;
-      return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
+      if (terms.conditions.length > 0) toResult = (response) => this.#toPutResult(response, put);
+      return put;
     };
-    const written = this.#calls.writeDeferrable(options, operation).then(this.#toPutResult);
+    const written = this.#calls.writeDeferrable(options, operation).then(toResult);
     return withFenceErrorContext(fence, written);
   }
 
@@ -317,7 +319,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       .then((written) =>
         operation.type === 'txn'
           ? mergeDeleteResults(unwrapWriteResponse('txn', written))
-          : unwrapWriteResponse('delete', written),
+          : unwrapWriteResponse('delete', written, operation),
       );
     return toDeleteResult(await withFenceErrorContext(fenced.fence, response), this.#view);
   }
@@ -498,7 +500,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
       ? unwrapReadResponse('txn', await this.#calls.read(options, () => operation)).result
-      : unwrapWriteResponse('txn', await this.#calls.write(options, operation));
+      : unwrapWriteResponse('txn', await this.#calls.write(options, operation), operation);
     return txnResult(steps, response, this.#view);
   }
 
@@ -589,11 +591,12 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const checked = toFenceField(options, this.#view);
     if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
     const limits = this.#calls.deadline(options);
-    const turn = new TransactionTurn(this.#calls);
+    const turn = new TransactionTurn(this.#calls.base);
     const delay = turn.delayOfStart(this.#calls.limits(options));
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
-    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(this.#calls, () => body(tx));
+    const scoped: typeof body =
+      scope === undefined ? body : (tx) => scope.run(this.#calls.base, () => body(tx));
     const releases: Promise<unknown>[] = [];
     const result = await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,

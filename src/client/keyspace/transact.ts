@@ -12,6 +12,7 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
+import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
   checkAmount,
@@ -179,7 +180,7 @@ async function runBody<In, Out, Result>(
   } catch (error) {
     attempt.end();
     if (attempt.isCompacted) return null;
-    throw error;
+    throw fromApplication(error);
   }
 }
 
@@ -194,6 +195,10 @@ async function runBody<In, Out, Result>(
 export class Transaction<In = Value, Out = DecodedValue<In>> {
   readonly #view: KeyspaceView<In, Out>;
   readonly #attempt: Attempt;
+
+  static {
+    reportCallers(this);
+  }
 
   /** Applications call `transact` instead. @internal */
   constructor(view: KeyspaceView<In, Out>, attempt: Attempt) {

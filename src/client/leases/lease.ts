@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
@@ -75,6 +76,7 @@ export class Lease implements AsyncDisposable {
   onOverdue: (() => void) | undefined;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
       id,
       ttlMs,

@@ -4,6 +4,7 @@
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
@@ -36,6 +37,10 @@ const NO_OPTIONS = {};
  */
 export class Sessions {
   readonly #calls: RequestSender;
+
+  static {
+    reportCallers(this);
+  }
 
   /** Applications use `db.sessions` instead. @internal */
   constructor(calls: RequestSender) {

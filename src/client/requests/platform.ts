@@ -3,7 +3,7 @@
  * them for Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { isError, messageOf } from '../../wire/thrown.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
@@ -202,8 +202,9 @@ function open(
     const scheme = (credentials?.tls ?? null) !== null ? 'wss' : 'ws';
     return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, credentials);
   } catch (error) {
-    const why = messageOf(error);
-    platform.schedule(0, () => events.closed(`cannot open a WebSocket: ${why}`));
+    // The client keeps trying, because certificates can be invalid for a moment while they are renewed.
+    const reason = `cannot open a WebSocket: ${messageOf(error)}`;
+    platform.schedule(0, () => events.closed(reason, 'UNAVAILABLE', isError(error) ? error : undefined));
     return { send: ignore, close: ignore };
   }
 }

@@ -4,6 +4,7 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import {
   checkReadOptions,
+  checkTimeout,
   RESTARTS_ON_PROGRESS,
   type TimeoutAndSignal,
   toTimeoutAndSignal,
@@ -27,21 +28,33 @@ export const CLEANUP_LIMITS: TimeoutAndSignal = { timeoutMs: CLEANUP_TIMEOUT_MS,
 
 export class RequestSender {
   readonly driver: EngineDriver;
+  /**
+   * The sender with the client's own timeout, from which `withTimeout` has derived this one. Background
+   * requests use it, and it identifies the client in all of its views.
+   */
+  readonly base: RequestSender;
   /** The timeout of calls that do not set one. */
   readonly #inherited: TimeoutAndSignal;
 
-  /** `timeoutMs` is the option of `connect`. With `isDeadline`, progress does not restart it. */
-  constructor(driver: EngineDriver, timeoutMs: number, isDeadline = false) {
+  /** Without `base`, `timeoutMs` is the option of `connect`. With it, `timeoutMs` is a deadline. */
+  constructor(driver: EngineDriver, timeoutMs: number, base?: RequestSender) {
     this.driver = driver;
-    this.#inherited = { timeoutMs, signal: undefined, ...(!isDeadline && { [RESTARTS_ON_PROGRESS]: true }) };
+    this.base = base ?? this;
+    const limits = { timeoutMs, signal: undefined };
+    this.#inherited = base === undefined ? { ...limits, [RESTARTS_ON_PROGRESS]: true } : limits;
+  }
+
+  /** Returns a sender of the same client, for which `timeoutMs` is the deadline of calls that set none. */
+  withTimeout(timeoutMs: number): RequestSender {
+    return new RequestSender(this.driver, checkTimeout(timeoutMs), this.base);
   }
 
   /**
-   * Throws if the caller runs inside the function of a `transact` that uses this sender. `replacement` is
-   * what the application should use instead of `method`.
+   * Throws if the caller runs inside the function of a `transact` of the same client. `replacement` is what
+   * the application should use instead of `method`.
    */
   checkOutsideTransact(method: string, replacement?: string): void {
-    if (this.driver.transactScope?.isInside(this) !== true) return;
+    if (this.driver.transactScope?.isInside(this.base) !== true) return;
     const advice = replacement === undefined ? '' : `; use ${replacement}`;
     throw invalidArgumentError(
       `${method} inside transact would bypass the transaction${advice}`,
@@ -152,9 +165,12 @@ export class RequestSender {
     return IS_UNTRACED in options ? untraced(limits) : limits;
   }
 
-  /**
-   * Returns the limits for the start of a watch or cache, to which the timeout of `connect` does not apply.
-   */
+  /** Returns `options` with this sender's timeout filled in, for a request that another sender makes. */
+  withLimits<Options extends CallOptions>(options: Options): Options & TimeoutAndSignal {
+    return { ...options, ...this.limits(options) };
+  }
+
+  /** Returns the limits for the start of a watch or cache, which inherits no timeout. */
   startLimits({ timeoutMs = Infinity, ...options }: CallOptions): TimeoutAndSignal {
     return this.limits({ ...options, timeoutMs: timeoutMs === Infinity ? MAX_TIMER_MS : timeoutMs });
   }

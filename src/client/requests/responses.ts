@@ -3,7 +3,12 @@
 import { hasType } from '../../base/has-type.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
-import type { AnyQueryResult, OperationResponse, ReadLevel } from '../../wire/messages/client-protocol.ts';
+import type {
+  AnyQueryResult,
+  Operation,
+  OperationResponse,
+  ReadLevel,
+} from '../../wire/messages/client-protocol.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';
@@ -80,15 +85,16 @@ export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
 
 /**
  * Extracts the response to a write. Throws if the state machine rejected the write, or if the response has
- * another type.
+ * another type. Pass the `operation` if it has conditions, so that the error can name them.
  */
 export function unwrapWriteResponse<T extends OperationResponse['type']>(
   type: T,
   message: ResponseMessage,
+  operation?: Operation,
 ): Extract<OperationResponse, { type: T }> {
   if (message.type !== 'writeResponse') throw unexpectedResponse(type);
   const { response } = message;
-  if (response.type === 'failure') throw errorFromFailure(response.failure);
+  if (response.type === 'failure') throw errorFromFailure(response.failure, operation);
   if (hasType<OperationResponse, T>(response, type)) return response;
   throw unexpectedResponse(type);
 }

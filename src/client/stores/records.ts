@@ -9,7 +9,6 @@
  */
 import type { Entry } from '../arguments/entry.ts';
 import { concatBytes } from '../arguments/keys.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import { valueBytes } from '../arguments/values.ts';
 import type { TxnCompare, TxnStep } from '../keyspace/txn-types.ts';
 import type { Namespace } from '../namespace.ts';
@@ -32,12 +31,8 @@ interface StoredRecord extends NewRecord {
 type Header = [generation?: string, expiresAt?: number | null, name?: string];
 
 /** Returns a record, or `undefined` if it does not exist or has expired. */
-export async function readRecord(
-  db: Namespace,
-  name: string,
-  options?: CallOptions,
-): Promise<StoredRecord | undefined> {
-  const entry = await db.outsideTransaction(() => db.get(storeKey(name), options));
+export async function readRecord(db: Namespace, name: string): Promise<StoredRecord | undefined> {
+  const entry = await db.outsideTransaction(() => db.get(storeKey(name)));
   return entry && decodeUnlessExpired(entry);
 }
 
@@ -58,9 +53,8 @@ export async function writeRecord(
   db: Namespace,
   record: NewRecord,
   when: TxnCompare[] = [],
-  options?: CallOptions,
 ): Promise<boolean> {
-  return (await db.outsideTransaction(() => db.txn({ when, do: [toStep(record)] }, options))).succeeded;
+  return (await db.outsideTransaction(() => db.txn({ when, do: [toStep(record)] }))).succeeded;
 }
 
 /**

@@ -9,7 +9,6 @@ import { createHash } from 'node:crypto';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import type { DeleteRange } from '../arguments/ranges.ts';
 import { START_DEADLINE } from '../arguments/start-deadline.ts';
 import type { Namespace } from '../namespace.ts';
@@ -45,21 +44,17 @@ export function storeKey(name: string | number): string {
 }
 
 /**
- * Returns the options that make the client's `timeoutMs` the deadline of one request. Web requests keep
- * arriving while the cluster is slow, so a timeout that restarts on progress would never limit their wait.
+ * Returns a view in which the client's `timeoutMs` is the deadline of one call. Web requests keep arriving
+ * while the cluster is slow, so a timeout that restarts on progress would never limit their wait.
  */
-export function deadlineOptions(db: Namespace): CallOptions {
+export function withDeadline(db: Namespace): Namespace {
   const remaining = db[START_DEADLINE]();
   return remaining();
 }
 
 /** Deletes a key or a range, and returns whether any key existed. */
-export async function deleteKeys(
-  db: Namespace,
-  target: string | DeleteRange,
-  options?: CallOptions,
-): Promise<boolean> {
-  return (await db.outsideTransaction(() => db.delete(target, options))).deleted > 0;
+export async function deleteKeys(db: Namespace, target: string | DeleteRange): Promise<boolean> {
+  return (await db.outsideTransaction(() => db.delete(target))).deleted > 0;
 }
 
 /** Returns the nearest valid TTL. The libraries also accept fractions, negative durations and `Infinity`. */

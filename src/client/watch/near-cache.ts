@@ -1,6 +1,7 @@
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import {
   checkDuration,
   checkFunction,
@@ -104,6 +105,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: unknown = null;
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => ({
       range: it.#range,
       size: it.#entries?.size,
@@ -123,7 +125,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#confirmMs = checkDuration('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
     this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
     checkFunction('onError', this.#onError);
-    this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);
+    this.#age = new CacheAgeTracker(calls.base, start, this.#confirmMs);
   }
 
   /**

@@ -3,6 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
+import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkReadOptions, checkScanOptions, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -71,6 +72,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   #release: () => void = () => {};
 
   static {
+    reportCallers(this);
     defineCustomInspect(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { connect as connectPlainly } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
-import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
+import { readCertificates } from '../../../src/client/tls-certificates.ts';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import { E_MS } from './scenario.ts';
@@ -71,7 +71,7 @@ export const lorises: Scenario = {
 async function stayOf({ isSecure, says }: Loris, address: string, tls: string | undefined): Promise<number> {
   const [host = '', port] = address.split(':');
   const at = { host, port: Number(port) };
-  const { ca } = readTlsDirectory(tls ?? '');
+  const { ca } = readCertificates(tls ?? '');
   const socket: Socket = isSecure ? connectSecurely({ ...at, ca }) : connectPlainly(at);
   socket.on('error', () => {});
   const closed = once(socket, 'close');

@@ -8,7 +8,7 @@ import { request as tlsRequest } from 'node:https';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
+import { readCertificates } from '../../../src/client/tls-certificates.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
@@ -37,7 +37,7 @@ async function statusOf(target: string, { tls, ...sent }: Sent): Promise<number>
     const request =
       tls === undefined
         ? plainRequest(`http://${target}`, options)
-        : tlsRequest(`https://${target}`, { ...options, ...readTlsDirectory(tls) });
+        : tlsRequest(`https://${target}`, { ...options, ...readCertificates(tls) });
     request.on('response', (response) => resolve(response.resume().statusCode));
     request.on('upgrade', ({ statusCode }, socket) => {
       socket.destroy();

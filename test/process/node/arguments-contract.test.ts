@@ -14,6 +14,7 @@ import * as msgpack from '../../../src/client/msgpack/index.ts';
 import * as server from '../../../src/server/index.ts';
 import * as testing from '../../../src/testing/index.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
+import { CALL, HELD, NONE, noop, openSdkSubjects, RANGE, type Subject } from './sdk-subjects.ts';
 
 const data = await mkdtemp(path.join(tmpdir(), 'quorate-arguments-'));
 const cluster = await testing.startTestCluster({ nodes: 3 });
@@ -26,190 +27,16 @@ afterAll(async () => {
   await rm(data, { recursive: true });
 });
 
-const HELD = { ttlMs: 600_000 };
-const RANGE = { prefix: 'k' };
+const { subjects, tx, lease, cache } = await openSdkSubjects(db);
+
 const REJECTED = /^(?:INVALID_ARGUMENT|CONFIG_INVALID)$/u;
-const noop = (): void => {};
-
-const { revision } = await db.put('k', '1');
-const queue = db.queue('q');
-await queue.push('job');
-const job = await queue.take(HELD);
-const lease = await db.lease(HELD);
-const lock = await db.lock('held', HELD);
-const cache = await db.cache(RANGE);
-// The function never returns, so that the transaction stays open.
-const tx = await new Promise<sdk.Transaction>((resolve, reject) => {
-  db.transact((open) => new Promise(() => resolve(open)), { timeoutMs: HELD.ttlMs }).catch(reject);
-});
-
-/** Valid values for all parameters and, if the last one is an options object, the names of its options. */
-type Signature = readonly [args: readonly unknown[], options?: string];
-
-interface Subject {
-  readonly target: object | undefined;
-  readonly methods: Readonly<Record<string, Signature>>;
-  /** The methods that only the SDK calls. */
-  readonly internal?: readonly string[];
-}
-
-const NONE: Signature = [[]];
-const CALL = 'timeoutMs signal';
-const READ = `${CALL} level maxStalenessMs minRevision atRevision`;
-const COUNT = `${READ} minModRevision maxModRevision minCreateRevision maxCreateRevision`;
-const DELETE = `${CALL} ifPresent ifRevision ifVersion returnPrevious fence`;
-const LIFETIME = 'lease keepLease ttlMs keepTtl';
-const HOLD = `${CALL} ttlMs label`;
-const LIST = `${CALL} prefix after limit`;
-const RETRY = 'maxAttempts backoffMs maxBackoffMs';
-const JOB = `${RETRY} type delayMs runAt dedupId dedupMs`;
 const CONNECT = `${CALL} tls accessToken user password lazy discover retry sessions clusterId clientName`;
 
 const API: Readonly<Record<string, Subject>> = {
   sdk: { target: sdk, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
   browser: { target: browser, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
   msgpack: { target: msgpack, methods: { msgpack: [[undefined]] } },
-  entry: { target: await db.get('k'), methods: { text: NONE, json: [[undefined]] } },
-  tx: {
-    target: tx,
-    methods: {
-      in: [[db]],
-      get: [['k']],
-      getMany: [[['k']]],
-      scan: [[RANGE, {}], 'after limit reverse'],
-      count: [[RANGE]],
-      delete: [['k']],
-      put: [['k', '1', {}], LIFETIME],
-      increment: [['n', 1, {}], 'ttlMs'],
-      push: [[queue, 'job', {}], JOB],
-      complete: [[job]],
-    },
-  },
-  watch: {
-    target: db.watch('k'),
-    internal: ['requestProgress'],
-    methods: { started: NONE, status: NONE, close: NONE },
-  },
-  cache: {
-    target: cache,
-    internal: ['load'],
-    methods: {
-      get: [['k']],
-      waitFor: [[1, {}], CALL],
-      changes: [[{}], 'signal'],
-      status: NONE,
-      close: NONE,
-    },
-  },
-  lease: {
-    target: lease,
-    internal: ['catchUp', 'checkLost', 'onUnobservedLoss', 'end', 'abandon', 'explainLoss'],
-    methods: { revoke: [[{}], CALL] },
-  },
-  leases: {
-    target: db.leases,
-    internal: ['grantRenewed', 'revokeAll'],
-    methods: {
-      grant: [[HELD], `${CALL} ttlMs id`],
-      renew: [[1n, {}], CALL],
-      revoke: [[1n, {}], CALL],
-      get: [[1n, {}], CALL],
-      limit: [[{}], CALL],
-      setLimit: [[1000, {}], CALL],
-      list: [[{}], CALL],
-    },
-  },
-  sessions: { target: db.sessions, methods: { list: [[{}], CALL], close: [[1n, {}], CALL] } },
-  fences: {
-    target: db.fences,
-    methods: {
-      set: [['f/', lock, {}], CALL],
-      remove: [['f/', {}], CALL],
-      list: [[{}], CALL],
-      verify: [[lock, {}], CALL],
-    },
-  },
-  lock: { target: lock, methods: { release: NONE } },
-  semaphore: { target: db.semaphore('s', 100), methods: { acquire: [[{}], HOLD] } },
-  election: {
-    target: db.election('e'),
-    methods: {
-      campaign: [['v', {}], `${CALL} ttlMs`],
-      lead: [['v', (leadership: sdk.Leadership) => leadership.resign(), {}], `${CALL} ttlMs`],
-      leader: [[{}], READ],
-      observe: [[{}], CALL],
-    },
-  },
-  leadership: {
-    target: await db.election('won').campaign('v', HELD),
-    methods: { proclaim: [['v', {}], CALL], resign: NONE, release: NONE },
-  },
-  queue: {
-    target: queue,
-    methods: {
-      push: [['job', {}], `${CALL} ${JOB} fence`],
-      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs label'],
-      take: [[{}], HOLD],
-      counts: [[{}], CALL],
-      get: [['1', {}], CALL],
-      list: [[{}], `${CALL} status after`],
-      deadLetters: [[{}], CALL],
-      purge: [[{}], `${CALL} status`],
-      retry: [['1', {}], CALL],
-      remove: [['1', {}], CALL],
-    },
-  },
-  job: {
-    target: job,
-    methods: {
-      done: [[{}], CALL],
-      fail: [['error', {}], `${CALL} retry`],
-      giveBack: [[{}], `${CALL} delayMs`],
-    },
-  },
-  db: {
-    target: db,
-    internal: ['~startDeadline'],
-    methods: {
-      put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
-      outsideTransaction: [[noop]],
-      touch: [['k', HELD], `${CALL} fence ttlMs`],
-      get: [['k', {}], READ],
-      getWithMetadata: [['k', {}], READ],
-      getMany: [[['k'], {}], READ],
-      history: [['k', {}], `${CALL} limit maxRevision`],
-      revert: [['k', revision, {}], `${CALL} ifRevision fence`],
-      delete: [['k', {}], DELETE],
-      increment: [['k', 1, {}], `${CALL} fence ttlMs`],
-      scan: [[RANGE, {}], `${COUNT} after limit reverse keysOnly`],
-      count: [[RANGE, {}], COUNT],
-      watch: [['k', { from: 'snapshot' }], `${CALL} from filter previous progress`],
-      cache: [[RANGE, {}], `${CALL} confirmMs onError`],
-      txn: [[{ do: [{ get: 'k' }] }, {}], CALL],
-      transact: [[noop, {}], `${CALL} maxAttempts fence`],
-      transactWithMetadata: [[noop, {}], `${CALL} maxAttempts fence`],
-      namespace: [['a/']],
-      withCodec: [[sdk.json()]],
-      keepRegistered: [['r', 'v', {}], 'ttlMs signal onError'],
-      lease: [[HELD], `${CALL} ttlMs id`],
-      lock: [['l', {}], HOLD],
-      tryLock: [['l', {}], HOLD],
-      withLock: [['l', noop, {}], HOLD],
-      lockStatus: [['l', {}], CALL],
-      listLocks: [[{}], `${LIST} kind`],
-      listQueues: [[{}], LIST],
-      forceRelease: [['l', 1, {}], `${CALL} kind`],
-      election: [['e']],
-      semaphore: [['s', 1]],
-      queue: [['q', {}], RETRY],
-      verify: [[lock, {}], CALL],
-      compact: [[1, {}], CALL],
-      resolve: [['1/1', {}], CALL],
-      onServiceChange: [[noop]],
-      status: NONE,
-      close: NONE,
-    },
-  },
+  ...subjects,
   server: { target: server, methods: { startNode: [[{ id: 'n1', data, port: 0 }], 'id data port log tls'] } },
   node: { target: node, methods: { init: [[{}], `${CALL} minUptimeMs access`], status: NONE, stop: NONE } },
   testing: {

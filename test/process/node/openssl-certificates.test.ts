@@ -13,7 +13,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
+import { readCertificates } from '../../../src/client/tls-certificates.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.ts';
@@ -89,7 +89,7 @@ async function rejectionOf(address: string, dir: string, protocol = PEER_SUBPROT
     'sec-websocket-protocol': protocol,
     'sec-websocket-key': 'A'.repeat(22).concat('=='),
   };
-  const options = { ...readTlsDirectory(dir), headers, agent: false, checkServerIdentity: () => undefined };
+  const options = { ...readCertificates(dir), headers, agent: false, checkServerIdentity: () => undefined };
   try {
     const [response] = await once(request(`https://${address}/`, options).end(), 'response');
     return (await response.toArray()).join('');

@@ -3,7 +3,7 @@
  * lock, a registration goes on renewing when the client's own clock says that the lease may have expired. The
  * other lease is abandoned as soon as it is granted.
  */
-import { Db } from '../../../src/client/db.ts';
+import { createDb, type Db } from '../../../src/client/db.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
@@ -30,7 +30,7 @@ export class LeaseProber {
   #abandoned: AbandonedLease | null = null;
 
   constructor(host: string, driver: EngineDriver, recording: HistorySink) {
-    this.#db = new Db(driver, DEFAULT_TIMEOUT_MS, host);
+    this.#db = createDb(driver, DEFAULT_TIMEOUT_MS, host);
     this.#runtime = new ClientRuntime(driver, recording.kernel);
     this.#recording = recording;
     this.#abandoning = new ClientLoop(recording, () => this.#keepAbandoning());

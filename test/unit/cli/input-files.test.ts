@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { resolveEtcdAddress } from '../../../src/cli/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';
-import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
+import { readCertificates } from '../../../src/client/tls-certificates.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
@@ -74,7 +74,7 @@ describe.each([
   test('is read as a certificate', async () => {
     const { ca } = new TestAuthority().keys('n1');
     const fromCa = await fileWith(encode(ca), 'ca.crt');
-    expect([readTlsDirectory(dir).ca, resolveEtcdAddress('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
+    expect([readCertificates(dir).ca, resolveEtcdAddress('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
       ca,
       ca,
     ]);

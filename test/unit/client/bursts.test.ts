@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 
 import { Deferred } from '../../../src/base/deferred.ts';
-import { HAS_DEADLINES } from '../../../src/client/arguments/has-deadlines.ts';
 import { keyText } from '../../../src/client/arguments/keys.ts';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
@@ -207,12 +206,11 @@ test.each([
   },
 );
 
-test('the timeout of a call, and that of the CLI, hold behind a burst', async () => {
-  const cliOptions = { timeoutMs: 5_000, [HAS_DEADLINES]: true };
+test('the timeout of a call, and that of a view, hold behind a burst', async () => {
   await expect(behindBurst((db) => db.get('a', { timeoutMs: 5_000 }))).rejects.toMatchObject({
     code: 'TIMEOUT',
   });
-  await expect(behindBurst((db) => db.get('a'), cliOptions)).rejects.toMatchObject({
+  await expect(behindBurst((db) => db.withTimeout(5_000).get('a'))).rejects.toMatchObject({
     code: 'TIMEOUT',
   });
 });

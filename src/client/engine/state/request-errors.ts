@@ -4,6 +4,7 @@
 import type { Millis } from '../../../base/clock.ts';
 import {
   type ErrorCode,
+  type ErrorDetails,
   errorWithHint,
   type Outcome,
   QuorateError,
@@ -236,11 +237,15 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }
-  const hint = 'check that the nodes are running and the client addresses are correct';
-  return new QuorateError('UNAVAILABLE', message, {
-    cause,
-    details: isProxyError(cause) ? cause.details : { hint },
-  });
+  return new QuorateError('UNAVAILABLE', message, { cause, details: unreachableDetails(cause) });
+}
+
+/** Advises checking the nodes, unless a proxy or this client's own certificates have caused the failure. */
+function unreachableDetails(failure: QuorateError | undefined): ErrorDetails {
+  if (isProxyError(failure)) return failure.details;
+  const local = failure?.cause;
+  if (QuorateError.is(local) && local.code === 'INVALID_ARGUMENT') return local.details;
+  return { hint: 'check that the nodes are running and the client addresses are correct' };
 }
 
 /** Returns the error for a client whose addresses lead to its own cluster and to another one. */

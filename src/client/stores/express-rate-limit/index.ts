@@ -1,7 +1,7 @@
 /** `quorate-kv/express-rate-limit`: a store for rate limits that all instances of an application share. */
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
-import { clampTtl, deadlineOptions, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
+import { clampTtl, deleteKeys, storeKey, storeNamespace, withDeadline } from '../store-keys.ts';
 
 /** The options of a {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
@@ -68,10 +68,7 @@ export class RateLimitStore {
    */
   async increment(key: string | number): Promise<RateLimitWindow> {
     const { value, remainingMs } = await this.#counters.outsideTransaction(() =>
-      this.#counters.increment(storeKey(key), 1, {
-        ttlMs: this.#windowMs,
-        ...deadlineOptions(this.#counters),
-      }),
+      withDeadline(this.#counters).increment(storeKey(key), 1, { ttlMs: this.#windowMs }),
     );
     return toWindow(value, remainingMs);
   }
@@ -83,7 +80,7 @@ export class RateLimitStore {
    */
   async get(key: string | number): Promise<RateLimitWindow | undefined> {
     const entry = await this.#counters.outsideTransaction(() =>
-      this.#counters.get(storeKey(key), deadlineOptions(this.#counters)),
+      withDeadline(this.#counters).get(storeKey(key)),
     );
     return entry && toWindow(entry.text(), entry.remainingMs);
   }
@@ -99,16 +96,13 @@ export class RateLimitStore {
     try {
       // The window may have ended since the request was counted, and the next one must not start below zero.
       await this.#counters.outsideTransaction(() =>
-        this.#counters.txn(
-          {
-            when: [
-              { key: counter, operator: '>', version: 0 },
-              { key: counter, operator: '!=', value: '0' },
-            ],
-            do: [{ increment: counter, by: -1 }],
-          },
-          deadlineOptions(this.#counters),
-        ),
+        withDeadline(this.#counters).txn({
+          when: [
+            { key: counter, operator: '>', version: 0 },
+            { key: counter, operator: '!=', value: '0' },
+          ],
+          do: [{ increment: counter, by: -1 }],
+        }),
       );
     } catch {
       // Older versions of the limiter do not handle a rejection here, so it would crash the process.
@@ -121,7 +115,7 @@ export class RateLimitStore {
    * @param key - The client, as returned by the limiter's `keyGenerator`.
    */
   async resetKey(key: string | number): Promise<void> {
-    await deleteKeys(this.#counters, storeKey(key), deadlineOptions(this.#counters));
+    await deleteKeys(withDeadline(this.#counters), storeKey(key));
   }
 
   /** Ends the current windows of all clients. */

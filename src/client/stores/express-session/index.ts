@@ -9,7 +9,7 @@ import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-optio
 import { START_DEADLINE } from '../../arguments/start-deadline.ts';
 import type { Namespace } from '../../namespace.ts';
 import { type NewRecord, readRecord, scanRecords, whenGeneration, writeRecord } from '../records.ts';
-import { deadlineOptions, deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
+import { deleteKeys, storeKey, storeNamespace, withDeadline } from '../store-keys.ts';
 
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -72,7 +72,7 @@ export class SessionStore extends Store {
    */
   override get(id: string, done?: SessionCallback<SessionData | null>): Promise<SessionData | null> {
     return withCallback(done, async () => {
-      const record = await readRecord(this.#sessions, id, deadlineOptions(this.#sessions));
+      const record = await readRecord(withDeadline(this.#sessions), id);
       return record === undefined ? null : toSession(record);
     });
   }
@@ -86,7 +86,7 @@ export class SessionStore extends Store {
    */
   override set(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await writeRecord(this.#sessions, this.#toRecord(id, session), [], deadlineOptions(this.#sessions));
+      await writeRecord(withDeadline(this.#sessions), this.#toRecord(id, session));
     });
   }
 
@@ -103,7 +103,7 @@ export class SessionStore extends Store {
     return withCallback(done, async () => {
       const record = this.#toRecord(id, session);
       const when = whenGeneration(id, generation);
-      if (await writeRecord(this.#sessions, record, when, deadlineOptions(this.#sessions))) return;
+      if (await writeRecord(withDeadline(this.#sessions), record, when)) return;
       throw Object.assign(new Error('the session no longer exists'), { code: 'ENOENT' });
     });
   }
@@ -123,11 +123,11 @@ export class SessionStore extends Store {
       // A conflicting write sets an expiry too. Giving up is therefore safe: the result is the same as if
       // this touch had come just before that write.
       for (let attempt = 0; attempt < MAX_TOUCH_ATTEMPTS; attempt += 1) {
-        const record = await readRecord(this.#sessions, id, remaining());
+        const record = await readRecord(remaining(), id);
         if (record === undefined) return;
         if (attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS) return;
         const unchanged = { key: storeKey(id), modRevision: record.modRevision };
-        if (await writeRecord(this.#sessions, { ...record, expiresAt }, [unchanged], remaining())) return;
+        if (await writeRecord(remaining(), { ...record, expiresAt }, [unchanged])) return;
       }
     });
   }
@@ -140,7 +140,7 @@ export class SessionStore extends Store {
    */
   override destroy(id: string, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await deleteKeys(this.#sessions, storeKey(id), deadlineOptions(this.#sessions));
+      await deleteKeys(withDeadline(this.#sessions), storeKey(id));
     });
   }
 
@@ -219,10 +219,14 @@ function withCallback<Result>(
   done: SessionCallback<Result> | undefined,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const outcome = work();
-  outcome.then(
-    (result) => done?.(null, result),
-    (error: unknown) => done?.(error),
-  );
+  const working = work();
+  // The handlers are added last, because V8 finds the caller of a promise only while it has one handler.
+  const outcome: Promise<Result> = working.finally(() => {
+    working.then(
+      (result) => done?.(null, result),
+      (error: unknown) => done?.(error),
+    );
+    outcome.catch(() => {});
+  });
   return outcome;
 }

@@ -2,7 +2,7 @@
  * One run in which SDK clients are paused again and again, with writes in flight and with new ones afterward.
  * In half of the runs, some pauses begin or end during a leader change or an outage.
  */
-import { Db } from '../../../../src/client/db.ts';
+import { createDb, type Db } from '../../../../src/client/db.ts';
 import { SESSION_TTL_MS } from '../../../../src/client/engine/rules/timeouts-and-limits.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../../src/wire/defaults.ts';
@@ -99,7 +99,7 @@ export class PauseRun extends OperatorScenario {
     const seeds = discover ? endpoints : [this.draws.pick(endpoints)];
     const reach = { seeds, discover, sessions: true, sessionTtlMs: SESSION_TTL_MS };
     const driver = simulatedDriver(machine, { kernel, network: { dial } }, this.random.stream(host), reach);
-    return { machine, driver, db: new Db(driver, DEFAULT_TIMEOUT_MS, host), sockets };
+    return { machine, driver, db: createDb(driver, DEFAULT_TIMEOUT_MS, host), sockets };
   }
 
   async #keepPausing(client: Client): Promise<void> {

@@ -3,7 +3,7 @@
  * faults. The run allows no outage, so all its bounds are in the simulator's time.
  */
 import { invariant } from '../../../../src/base/assert.ts';
-import { Db } from '../../../../src/client/db.ts';
+import { createDb } from '../../../../src/client/db.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../../src/wire/defaults.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
@@ -252,7 +252,7 @@ export class MinorityRun extends ProgressScenario {
       const dueMs = kernel.now() + JOB_TTL_MS;
       const worker = new WorkerHost(WORKER_HOST, kernel);
       const driver = this.#connectDirectly(worker, attempt);
-      const queue = new Db(driver, DEFAULT_TIMEOUT_MS, WORKER_HOST).queue('jobs', {
+      const queue = createDb(driver, DEFAULT_TIMEOUT_MS, WORKER_HOST).queue('jobs', {
         maxAttempts: 100,
         backoffMs: 0,
       });

@@ -10,7 +10,7 @@
  * entries slowly gains no time, as it would in invariants/service/lease-expiry.ts and key-expiry.ts.
  */
 
-import { Db } from '../../../../src/client/db.ts';
+import { createDb } from '../../../../src/client/db.ts';
 import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { StateLimits } from '../../../../src/kv/cost/limits.ts';
@@ -106,7 +106,7 @@ export abstract class ProgressScenario extends OperatorScenario {
 
   /** Keeps each key registered on a lease of its own until the run ends. */
   protected register(host: string, driver: EngineDriver, keys: readonly string[]): void {
-    const db = new Db(driver, DEFAULT_TIMEOUT_MS, host);
+    const db = createDb(driver, DEFAULT_TIMEOUT_MS, host);
     const onError = (error: Error): void => this.note(() => `${host} reports: ${error.message}`);
     for (const key of keys) {
       db.keepRegistered(key, 'alive', { ttlMs: RENEWED_TTL_MS, onError }).catch(this.kernel.fail);

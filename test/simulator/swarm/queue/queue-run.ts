@@ -4,7 +4,7 @@
  * restored from a backup. After the faults, a worker stops during a burst of writes.
  */
 import type { Job } from '../../../../src/client/coordination/queue-job.ts';
-import { Db } from '../../../../src/client/db.ts';
+import { createDb, type Db } from '../../../../src/client/db.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { Entry } from '../../../../src/raft/index.ts';
@@ -176,7 +176,7 @@ export class QueueRun extends OperatorScenario {
     const program = {
       machine,
       driver,
-      db: new Db(driver, CALL_TIMEOUT_MS, host),
+      db: createDb(driver, CALL_TIMEOUT_MS, host),
       stop: new AbortController(),
       kill,
     };

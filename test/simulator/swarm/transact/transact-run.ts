@@ -4,7 +4,7 @@
  * isolated and lose their directory.
  */
 
-import { Db } from '../../../../src/client/db.ts';
+import { createDb, type Db } from '../../../../src/client/db.ts';
 import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
 import type { Transaction } from '../../../../src/client/keyspace/transact.ts';
@@ -57,7 +57,7 @@ export class TransactRun extends OperatorScenario {
       const draws = this.random.stream(host);
       const reach = { seeds, discover: true, sessions: draws.chance(70), sessionTtlMs: 60_000 };
       const driver = simulatedDriver(new ClientHost(host, this.kernel), this, draws, reach);
-      const db = new Db(driver, CALL_TIMEOUT_MS, host);
+      const db = createDb(driver, CALL_TIMEOUT_MS, host);
       // Two calls on one client take turns after a conflict.
       return [this.#repeat(() => this.#transact(db)), this.#repeat(() => this.#transact(db))];
     });

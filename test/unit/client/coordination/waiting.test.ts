@@ -206,7 +206,8 @@ function printed(value: unknown): string {
 test('console.log shows values, names and states, also inside other objects', async () => {
   await withStore(async (db) => {
     await db.put('a', 'red');
-    const entry = "Entry { key: 'a', value: 'red', createRevision: 2, modRevision: 2, version: 1 }";
+    const entry =
+      "Entry { key: 'a', value: Uint8Array(3) [ 114, 101, 100 ], createRevision: 2, modRevision: 2, version: 1 }";
     expect(printed({ events: [{ entry: await db.get('a') }] })).toContain(entry);
     const objects = db.withCodec(json());
     expect(printed(await objects.get('a'))).toMatch(/error: .*cannot be decoded/u);

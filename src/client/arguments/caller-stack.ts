@@ -1,0 +1,129 @@
+/**
+ * Gives the error of a failed call the stack of its caller:
+ *
+ *   QuorateError: connected to n1, but there is no leader
+ *       at async Keyspace.get (<anonymous>)
+ *       at async checkout (shop.js:12:3)
+ *
+ * Most errors are created by a socket event or a timer, where the caller is not on the stack, and one error
+ * may fail many calls. So each public method replaces its error with a copy, at the moment when the promise
+ * that the application awaits is about to reject. V8 then finds the awaiting functions by following that
+ * promise (https://v8.dev/docs/stack-trace-api#async-stack-traces). A successful call captures nothing.
+ */
+import { QuorateError, withoutStackTrace } from '../../wire/errors.ts';
+
+type Method = (this: unknown, ...args: unknown[]) => unknown;
+
+const FRAME = '\n    at ';
+/** Matches the frames of the runtime. Source map tools omit `async`, so that word cannot tell them apart. */
+const RUNTIME_FRAME = /\bnode:|processTicksAndRejections|runMicrotasks/u;
+/** An error from a function of the application keeps all but this many frames: the method and its caller. */
+const CALLER_FRAME_COUNT = 2;
+
+const thrownByApplication = new WeakSet<QuorateError>();
+
+/**
+ * Makes all methods of a public class report their callers, when they reject or when a loop over their result
+ * throws. Call it in a `static` block. `except` lists the methods that return the application's own promises.
+ */
+export function reportCallers<T extends object>(
+  type: { readonly name: string; readonly prototype: T },
+  except: readonly (keyof T)[] = [],
+): void {
+  for (const key of Reflect.ownKeys(type.prototype)) {
+    if (key === 'constructor' || except.some((each) => each === key)) continue;
+    const method: unknown = Object.getOwnPropertyDescriptor(type.prototype, key)?.value;
+    const call = typeof key === 'string' ? `${type.name}.${key}` : type.name;
+    if (isMethod(method)) Reflect.set(type.prototype, key, reportingCaller(call, method));
+  }
+}
+
+/** Does the same for one promise. `call` names the function that returns it. */
+export function withCallerStack<T>(call: string, promise: Promise<T>): Promise<T> {
+  return promise.catch(rethrowWithCaller(call));
+}
+
+/**
+ * Marks what a function of the application has thrown, such as that of `transact`. The enclosing call then
+ * rejects with the same object, and keeps the frames that show where it was thrown.
+ */
+export function fromApplication(thrown: unknown): unknown {
+  if (QuorateError.is(thrown)) thrownByApplication.add(thrown);
+  return thrown;
+}
+
+function reportingCaller(call: string, method: Method): Method {
+  const rethrow = rethrowWithCaller(call);
+  function reporting(this: unknown, ...args: unknown[]): unknown {
+    const result = method.apply(this, args);
+    if (typeof result !== 'object' || result === null) return result;
+    if ('catch' in result && isMethod(result.catch)) return result.catch(rethrow);
+    if ('next' in result && isMethod(result.next)) {
+      result.next = reportingCaller(call, result.next);
+    } else if (Symbol.asyncIterator in result && Object.hasOwn(result, Symbol.asyncIterator)) {
+      const iterate = result[Symbol.asyncIterator];
+      if (isMethod(iterate)) result[Symbol.asyncIterator] = reportingCaller(call, iterate);
+    }
+    return result;
+  }
+  return Object.defineProperties(reporting, {
+    name: { value: method.name },
+    length: { value: method.length },
+  });
+}
+
+function rethrowWithCaller(call: string): (error: unknown) => never {
+  return (error) => {
+    // Rejecting for overload must stay cheaper than serving the call.
+    if (!QuorateError.is(error) || error.code === 'OVERLOADED') throw error;
+    const caller = new Error(call);
+    const isOwn = thrownByApplication.has(error);
+    const reported = isOwn ? error : copyOf(error);
+    const readOrigin = isOwn ? saveStack(error) : () => error.stack;
+    // Formatting a stack takes several times as long as capturing it. If 100,000 calls failed at once, that
+    // would delay the renewal of leases.
+    let stack: string | undefined;
+    throw Object.defineProperty(reported, 'stack', {
+      configurable: true,
+      get: () =>
+        (stack ??= joinStacks(readOrigin() ?? '', call, caller.stack ?? '', isOwn ? 'keep' : 'replace')),
+      set: (value: string) => {
+        stack = value;
+      },
+    });
+  };
+}
+
+function copyOf({ code, message, outcome, details, cause }: QuorateError): QuorateError {
+  return withoutStackTrace(() => new QuorateError(code, message, { outcome, details, cause }));
+}
+
+/** Returns a function that gives the present stack of `error`, even after the property has been replaced. */
+function saveStack(error: Error): () => string | undefined {
+  const property = Object.getOwnPropertyDescriptor(error, 'stack');
+  return () => property?.get?.call(error) ?? property?.value;
+}
+
+/**
+ * Returns the message of `origin`, followed by the call and the functions that await it. If none does, the
+ * frames of `origin` stay, because for an invalid argument they show where the call was made.
+ */
+function joinStacks(origin: string, call: string, caller: string, originFrames: 'keep' | 'replace'): string {
+  // The first frame is the handler that has captured the stack.
+  const awaiting = framesOf(caller)
+    .slice(1)
+    .filter((frame) => !RUNTIME_FRAME.test(frame));
+  const own = framesOf(origin).filter((frame) => !awaiting.includes(frame));
+  const keptCount = originFrames === 'keep' ? Error.stackTraceLimit - CALLER_FRAME_COUNT : 0;
+  const kept = awaiting.length === 0 ? own : own.slice(0, keptCount);
+  return [origin.split(FRAME, 1)[0], ...kept, `${FRAME}async ${call} (<anonymous>)`, ...awaiting].join('');
+}
+
+function framesOf(stack: string): string[] {
+  const [, ...frames] = stack.split(FRAME);
+  return frames.map((frame) => FRAME + frame);
+}
+
+function isMethod(value: unknown): value is Method {
+  return typeof value === 'function';
+}
