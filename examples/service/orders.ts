@@ -7,9 +7,6 @@ const Config = v.object({ taxPercent: v.pipe(v.number(), v.minValue(0), v.maxVal
 const Invoice = v.object({ totalCents: v.number() });
 const InvoiceJob = v.object({ orderId: v.string(), traceContext: v.record(v.string(), v.string()) });
 
-/** Without a deadline, HTTP requests would pile up while the cluster is slow. */
-const REQUEST_DEADLINE = { timeoutMs: 5_000 };
-
 export interface Orders {
   /**
    * Stores an order and its invoice job atomically. Returns false if the ID exists, so it is safe to retry.
@@ -22,7 +19,8 @@ export interface Orders {
 }
 
 export async function openOrders(db: Db): Promise<Orders> {
-  const shop = db.namespace('shop/');
+  // Without a deadline, HTTP requests would pile up while the cluster is slow.
+  const shop = db.namespace('shop/').withTimeout(5_000);
   const orders = shop.namespace('orders/').withCodec(json(Order));
   const invoices = shop.namespace('invoices/').withCodec(json(Invoice));
   const jobs = shop.withCodec(json(InvoiceJob)).queue('invoices', { maxAttempts: 3 });
@@ -59,8 +57,8 @@ export async function openOrders(db: Db): Promise<Orders> {
         tx.put(orderId, order);
         tx.push(jobs, { orderId, traceContext });
         return true;
-      }, REQUEST_DEADLINE),
-    invoice: async (id) => (await invoices.get(id, REQUEST_DEADLINE))?.value,
+      }),
+    invoice: async (id) => (await invoices.get(id))?.value,
     work: (signal) => jobs.work(writeInvoice, { concurrency: 8, ttlMs: 3_000, signal }),
   };
 }
