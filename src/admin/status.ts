@@ -155,8 +155,8 @@ export const statusSchema = fields({
   originalClusters: strings,
   /** Identifies the node's data directory. It changes when the node starts again with empty data. */
   incarnation: v.string(),
-  /** The node's Raft role. */
-  role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
+  /** The node's Raft role. A node is a `candidate` from its pre-vote until the election ends. */
+  role: oneOf('follower', 'candidate', 'leader'),
   /** The node's current Raft term. */
   term: v.number(),
   /** The node ID of the leader; null if none is known. */

@@ -257,7 +257,8 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
   const machine = runtime?.machine;
   return {
     ...replicationProgressOf(runtime),
-    role: raft?.role ?? 'follower',
+    // The pre-vote is an internal step of an election.
+    role: raft?.role === 'preCandidate' ? 'candidate' : (raft?.role ?? 'follower'),
     term: raft?.term ?? 0,
     isVoter: raft !== undefined && countsForMajority(raft),
     leaderUptimeMs: runtime?.loop.view.leaderUptimeMs(now) ?? -1,

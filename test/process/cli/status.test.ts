@@ -75,3 +75,16 @@ test.each(['status', 'doctor'])(
     expect(err).toContain('HTTP 418');
   },
 );
+
+test('a node without quorum is a candidate in every format, also during its pre-vote', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  await Promise.all(cluster.nodes.slice(1).map((node) => cluster.kill9(node)));
+  const status = async (format: string): Promise<string> =>
+    (await quorate(['status', '--endpoints', cluster.endpoints, '-o', format])).out;
+  await waitFor('an election', async () => /candidate/iu.test(await status('raw')) || undefined);
+  expect(await status('raw')).toMatch(/^n1\tcandidate\t/mu);
+  expect(await status('table')).toMatch(/^n1 +candidate /mu);
+  expect(await status('json')).toContain('"role":"candidate"');
+});

@@ -59,7 +59,7 @@ test('TLS is enabled node by node, and clients switch with the majority', { time
   await expect(site.type(second), 'n1 has not switched').rejects.toThrow('exit code');
 
   await repeat(first);
-  await repeat('quorate status --tls certs/root | grep -E "^n1.(follower|preCandidate)"');
+  await repeat('quorate status --tls certs/root | grep -E "^n1.(follower|candidate)"');
   await site.type('quorate put key "without TLS"');
   expect(await site.type('quorate status')).toContain('n1\ttls-mismatch');
   for (const endpoints of [ENDPOINTS, '10.0.0.1:7400']) {
