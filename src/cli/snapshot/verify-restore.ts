@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises';
 
 import { formatDuration } from '../../health/format.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
+import { newCertificatesHint } from '../../server/config/start-hints.ts';
 import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import { findOldFiles } from '../../server/restore/backups/in-place.ts';
 import type {
@@ -131,12 +132,12 @@ export async function restoreSnapshot(
   io.stderr.write(describeAge(made, flags));
   if (data !== undefined) {
     const lost = await findOldFiles(data);
-    if (lost === undefined) io.stderr.write(describeRestoredAccess(made));
+    if (lost === undefined) io.stderr.write(describeRestoredAccess(made, ids, members));
     else io.stderr.write(`The old files are in ${data}/${lost}; delete them after checking the data.\n`);
     io.stderr.write('Start the node, and restart its clients.\n');
     return;
   }
-  io.stderr.write(describeRestoredAccess(made));
+  io.stderr.write(describeRestoredAccess(made, ids, members));
   io.stderr.write(
     `Copy each directory to its host, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
@@ -162,13 +163,17 @@ function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: Res
   );
 }
 
-function describeRestoredAccess({ access }: NewCluster): string {
+function describeRestoredAccess(
+  { access }: NewCluster,
+  [id = '']: readonly string[],
+  members: string,
+): string {
   const { users, tokens, revokedSerials, usesTls } = access;
   if (!usesTls && users.size === 0 && revokedSerials.size === 0) return '';
   return (
     `Access rules were restored from the backup (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
     'Certificates, tokens and passwords that were revoked or changed after the backup was taken are valid again: reapply those changes with quorate access.\n' +
-    (usesTls ? 'The cluster used TLS, so its nodes need --tls.\n' : '')
+    (usesTls ? `The cluster used TLS, so its nodes need --tls. ${newCertificatesHint(id, members)}\n` : '')
   );
 }
 

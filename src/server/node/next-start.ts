@@ -70,11 +70,11 @@ function hintOf(error: unknown, run: RunningNodeInfo): string | null {
 }
 
 async function checkTls(
-  { id, tls, insecure }: NodeSettings,
+  { id, peers, tls, insecure }: NodeSettings,
   { clusterUsesTls }: RunningNodeInfo,
 ): Promise<void> {
   if (tls !== null) await NodeCertificates.open({ id, tls }, SILENT);
-  else if (clusterUsesTls && !insecure) throw missingTlsError();
+  else if (clusterUsesTls && !insecure) throw missingTlsError({ id, peers });
 }
 
 async function checkAddresses(next: NodeSettings, { settings }: RunningNodeInfo): Promise<void> {

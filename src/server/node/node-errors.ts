@@ -3,6 +3,9 @@
  * failure.
  */
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { newCertificatesHint } from '../config/start-hints.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
@@ -48,7 +51,10 @@ export function createInternalErrorLogger(logger: Logger): (error: unknown) => v
  * The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the
  * data.
  */
-export function missingTlsError(): QuorateError {
-  const hint = 'start it with --tls DIR, or override with --insecure (clients must still authenticate)';
+export function missingTlsError({ id, peers }: Pick<NodeSettings, 'id' | 'peers'>): QuorateError {
+  const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
+  const hint =
+    "start it with --tls DIR and a certificate from the cluster's CA. With --insecure instead, only " +
+    `clients that already have a password or token can log in.\n${newCertificatesHint(id, members)}`;
   return errorWithHint('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', hint);
 }

@@ -339,7 +339,7 @@ export class RunningNode {
       if (this.#state.type === 'closing' || !this.#storedAccess.adopt(applied)) return false;
     }
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
-    if (!this.#hasFailed) this.#fail(missingTlsError());
+    if (!this.#hasFailed) this.#fail(missingTlsError(this.#settings));
     return false;
   }
 

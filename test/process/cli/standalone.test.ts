@@ -186,3 +186,37 @@ test('a backup that is restored for one node runs standalone, and one for two no
   await restore('two', 'n1=127.0.0.1:1,n2=127.0.0.1:2');
   expect(await failedStart()).toMatchObject(rejection('belongs to a cluster with n2'));
 });
+
+test('the printed steps open the backup of a TLS cluster without its certificates, and the rules still apply', async () => {
+  const peers = 'n1=127.0.0.1:7401';
+  const backup = path.join(dir, 'backup');
+  await quorate(['certs', '--dir', `${dir}/original`, '--peers', peers]);
+  {
+    await using node = start('--tls', `${dir}/original/n1`);
+    const env = { QUORATE_ENDPOINTS: await addressOf(node), QUORATE_TLS: `${dir}/original/root` };
+    await quorate(['access', 'apply', '-'], { env, input: 'user app use app/*' });
+    await quorate(['put', 'secret', 'value'], { env });
+    await quorate(['snapshot', 'save', backup], { env });
+  }
+  const restored = await quorate(['snapshot', 'restore', backup, '--dir', `${dir}/copy`, '--peers', peers]);
+  data = `${dir}/copy/n1`;
+  await using withoutTls = start('--cluster', 'restored');
+  const stepsIn = (text: string): string[][] =>
+    [/Run: quorate (certs [^\\\n]+)/u, /such as (--tls [\w/-]+)/u, /commands with (--tls [\w/-]+)/u].map(
+      (step) =>
+        (step.exec(text)?.[1] ?? expect.unreachable(`${step} is in ${text}`))
+          .replace('restored-certs', `${dir}/new`)
+          .split(' '),
+    );
+  const steps = stepsIn((await withoutTls.ended).err);
+  expect(stepsIn(restored.err)).toEqual(steps);
+
+  const [issue = [], nodeFlags = [], clientFlags = []] = steps;
+  expect(await quorate(issue)).toMatchObject({ code: 0 });
+  await using node = start('--cluster', 'restored', ...nodeFlags);
+  const env = { QUORATE_ENDPOINTS: await addressOf(node) };
+  expect(await quorate(['get', 'secret', ...clientFlags], { env })).toMatchObject({ code: 0, out: 'value' });
+  expect((await quorate(['get', 'secret', '--tls', `${dir}/new/client`], { env })).err).toMatch(
+    /PERMISSION_DENIED|UNAUTHENTICATED/u,
+  );
+});
