@@ -1,5 +1,5 @@
 /** Runs a command line with a given set of commands: parsing, help, errors and exit codes. */
-import { Command, CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -7,7 +7,7 @@ import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './command/client-flags.ts';
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
-import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
+import { createRootCommand, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import type { RunWithClient } from './command/context.ts';
 import { hintForEtcdFlag } from './command/etcd-flags.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
@@ -79,7 +79,7 @@ export function createProgram(
   io: Io,
   setExitCode: (code: number) => void,
 ): Command {
-  const program = new Command('quorate')
+  const program = createRootCommand('quorate', io)
     .description('A strongly consistent, distributed key-value store built on Raft.')
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
     // Accept global options only before the command name. Otherwise `quorate put key -V` would print the
@@ -88,9 +88,6 @@ export function createProgram(
     .helpCommand('help [COMMAND]', 'Show help for a command (full help with --all)')
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
-  // Configure parsing before adding the commands, because they inherit the configuration when they are
-  // created.
-  configureCommander(program, io);
   const runWithSession: RunWithClient = async (command, use) => {
     await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
   };

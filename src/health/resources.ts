@@ -71,7 +71,7 @@ export function checkDiskSpace(facts: HealthCheckInput): readonly Finding[] {
       nodes,
       (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
-    const what = `writes that grow the store are rejected: low disk space on ${listed}. Free up space, or lower --disk-reserve-bytes if it is too high. As a last resort, if the data directory fills the disk, delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: low disk space on ${listed}. Free up space, or lower --disk-reserve-bytes if it is too high. As a last resort, if the data directory fills the disk, delete keys and discard all history with quorate compact --all`;
     return [
       { cause: 'disk-full', nodes, what, command: withHostComment(nodes.join(', '), 'df -h') },
       ...checkCorruptFiles(facts),
@@ -139,7 +139,7 @@ export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
-    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Add memory, or delete keys and discard all history with quorate compact --all`;
     return [{ cause: 'memory-full', nodes, what, command: withHostComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {

@@ -133,8 +133,10 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
   const bytes = await (file === '-' ? buffer(stdin) : readTextBytes(file, 'the rules file'));
   const rules = parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
-    if (text.trim() === '') {
-      throw invalidArgumentError(`${file} is empty; to delete all other users, specify only "user root"`);
+    if (text.replaceAll(/^\s*#.*/gmu, '').trim() === '') {
+      throw invalidArgumentError(
+        `${inputName(file)} is empty or has only comments; to delete all other users, specify only "user root"`,
+      );
     }
     return parseRulesFile(text, file);
   });

@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { applyEnvVariables, parseDirectoryPath, quantityParser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
@@ -43,24 +44,41 @@ export function addCertsCommand(parent: Command, io: Io): void {
       parseDirectoryPath,
     )
     .option('--names <HOST,…>', 'host names to add to node certificates, besides those in --peers')
-    .option('--clients <NAME,…>', 'clients to issue certificates for; default for a new cluster: client')
+    .addOption(
+      allowEmpty(
+        new Option(
+          '--clients <NAME,…>',
+          'clients to issue certificates for; default for a new cluster: client',
+        ),
+      ),
+    )
     .option('--days <N>', 'certificate lifetime in days', parseDays, DEFAULT_DAYS)
     .addOption(
-      new Option(
-        '--renew [NAME,…]',
-        'renew the listed certificates, or all in DIR, preserving their names',
-      ).conflicts(['peers', 'cluster', 'clients']),
+      new Option('--renew <NAME,…>', 'renew the listed certificates, preserving their names').conflicts([
+        'peers',
+        'cluster',
+        'clients',
+      ]),
+    )
+    .addOption(
+      new Option('--renew-all', 'renew all certificates in DIR').conflicts([
+        'peers',
+        'cluster',
+        'clients',
+        'renew',
+      ]),
     )
     .addOption(
       new Option(
         '--serials <NAME,…>',
         'print the serial numbers of all certificates issued for these names, for quorate access revoke',
-      ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew']),
+      ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew', 'renewAll']),
     )
     .addHelpText('after', HELP);
   addOutputFlag(certs).action(async () => {
     applyEnvVariables(certs, io.env);
-    const flags = certs.opts<CertsFlags>();
+    const { renewAll, ...given } = certs.opts<CertsFlags & { readonly renewAll?: true }>();
+    const flags: CertsFlags = { ...given, ...(renewAll && { renew: true }) };
     const out = createOutput(io, certs.opts<ClientFlags>().output);
     if (flags.serials === undefined) {
       const { issueCertificates } = await import('./issue.ts');
@@ -86,5 +104,5 @@ Example:
   quorate init --tls certs/root --endpoints 10.0.0.1:7400
   quorate certs --dir certs --peers n4=10.0.0.4:7401   # add a node
   quorate certs --dir certs --clients ci  # add a client
-  quorate certs --dir certs --renew       # renew all certificates
+  quorate certs --dir certs --renew-all   # renew all certificates
   quorate access revoke $(quorate certs --dir certs --serials ci) --tls certs/root`;

@@ -59,11 +59,11 @@ function rejectCaseConflicts(owners: readonly CertificateOwner[], existing: read
 
 function parseOwners({ peers: members, clients }: CertsFlags, more: readonly string[]): CertificateOwner[] {
   if (members === undefined && clients === undefined) {
-    const hint = 'for an existing cluster, use --clients NAME or --renew';
+    const hint = 'for an existing cluster, use --clients NAME, --renew NAME or --renew-all';
     throw invalidArgumentError('--peers is required', hint);
   }
   if (members === undefined && more.length > 0) {
-    throw invalidArgumentError('--names applies only to nodes and requires --peers or --renew');
+    throw invalidArgumentError('--names applies only to nodes and requires --peers, --renew or --renew-all');
   }
   const nodes = members === undefined ? [] : parseFlagValue('--peers', peers, members);
   if (nodes.some(({ id }) => id === ROOT)) {

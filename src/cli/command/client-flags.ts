@@ -129,7 +129,9 @@ export async function withClient(
     // Report an unreachable cluster before the user types a value. An empty transaction needs no permission
     // to any key.
     await db.txn({ do: [] });
-    return await readValueFromStdin(io, signal);
+    const input = await readValueFromStdin(io, signal);
+    rejectEmptyInput(input);
+    return input;
   };
   const close = (): void => void db.close();
   signal.addEventListener('abort', close, { once: true });
@@ -145,6 +147,16 @@ export async function withClient(
   }
 }
 
+/** Rejects the output of a command that has failed, and that of `echo "$UNSET"`. */
+function rejectEmptyInput(input: Uint8Array): void {
+  if (input.length > 2 || !/^(?:\r?\n)?$/u.test(Buffer.from(input).toString())) return;
+  const message = `standard input is ${input.length === 0 ? 'empty' : 'only a line break'}`;
+  throw invalidArgumentError(
+    message,
+    "check the command that produces it; to write an empty value, use put KEY ''",
+  );
+}
+
 /**
  * If standard input is still open after this time, a notice is printed. Most commands in a pipe finish
  * sooner.
@@ -152,8 +164,7 @@ export async function withClient(
 const STDIN_NOTICE_MS = 2_000;
 
 async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {
-  // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store
-  // an empty value.
+  // Reject a directory as standard input. Node.js would read it as an empty file, which hides the mistake.
   if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
     throw invalidArgumentError('standard input is a directory');
   }

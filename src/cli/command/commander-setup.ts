@@ -2,15 +2,74 @@
  * Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code
  * itself.
  */
-import type { Command, CommanderError } from 'commander';
+import { Command, type CommanderError, type ErrorOptions, type ParseOptionsResult } from 'commander';
 
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { findCommand } from './command-words.ts';
+import { rejectEmptyValues, rejectShiftedWords } from './omitted-values.ts';
+import { suggestNames } from './suggestions.ts';
 
 const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
+
+const flagsForArgument = new WeakMap<Command, string>();
+
+/** Makes a command without arguments suggest `flag` for a word that is given as one. */
+export function suggestFlagForArgument(command: Command, flag: string): Command {
+  flagsForArgument.set(command, flag);
+  return command;
+}
+
+/** The class of every command, so that none can be defined without these checks and suggestions. */
+class CheckedCommand extends Command {
+  override createCommand(name?: string): Command {
+    return new CheckedCommand(name);
+  }
+
+  override parseOptions(words: string[]): ParseOptionsResult {
+    rejectShiftedWords(this, words);
+    return super.parseOptions(words);
+  }
+
+  /** Appends a suggestion in Commander's format, from which `toUsageError` makes the hint. */
+  override error(message: string, options?: ErrorOptions): never {
+    const suggestion = this.#suggestionFor(options?.code, /'([^'=]*)/u.exec(message)?.[1] ?? '');
+    return super.error(suggestion === null ? message : `${message}\n(${suggestion})`, options);
+  }
+
+  /** `subject` is the name of the command, option or argument that the error quotes. */
+  #suggestionFor(code: string | undefined, subject: string): string | null {
+    const help = this.createHelp();
+    const flags = help.visibleOptions(this).flatMap(({ long }) => long ?? []);
+    if (code === 'commander.unknownOption') return didYouMean(suggestNames(subject, flags));
+    if (code === 'commander.unknownCommand') {
+      const commands = help.visibleCommands(this).flatMap((each) => [each.name(), ...each.aliases()]);
+      return didYouMean(suggestNames(subject, [...commands, ...flags]));
+    }
+    if (code === 'commander.missingArgument') {
+      const about = this.registeredArguments.find((each) => each.name() === subject)?.description ?? '';
+      return about === '' ? null : `${subject}: ${about};`;
+    }
+    const flag = flagsForArgument.get(this);
+    if (code !== 'commander.excessArguments' || flag === undefined) return null;
+    return didYouMean([`${this.name()} ${flag} ${this.args[0]}`]);
+  }
+}
+
+function didYouMean(names: readonly string[]): string | null {
+  return names.length === 0 ? null : `Did you mean ${names.join(' or ')}?`;
+}
+
+/** Creates a program without commands. Those that are added to it inherit its checks and configuration. */
+export function createRootCommand(name: string, io: Io): Command {
+  const program = new CheckedCommand(name)
+    .hook('preAction', (_program, command) => rejectEmptyValues(command))
+    .showSuggestionAfterError(false);
+  configureCommander(program, io);
+  return program;
+}
 
 /**
  * Makes Commander write to `io` and throw instead of exiting. Call this before adding commands, because they
@@ -40,7 +99,9 @@ export function rewriteHelpCommand(program: Command, words: readonly string[]): 
   let command = program;
   for (const word of path) {
     const next = findCommand(command, word);
-    if (next === undefined) return command.error(`error: unknown command '${word}'`);
+    if (next === undefined) {
+      return command.error(`error: unknown command '${word}'`, { code: 'commander.unknownCommand' });
+    }
     command = next;
   }
   return [...path, '--help'];

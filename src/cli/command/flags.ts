@@ -85,7 +85,7 @@ export function parseDirectoryPath(text: string): string {
 const NON_UTF8_HINTS = {
   key: 'for a binary key, use txn with {"b64": "…"} as the key',
   prefix: 'for a binary prefix, use txn with {"prefix": {"b64": "…"}}',
-  value: 'for a binary value, omit VALUE and use standard input',
+  value: 'for a binary value, pass - as VALUE and use standard input',
   'fenced prefix': 'for a binary prefix, use db.fences in the SDK',
   name: 'use a valid UTF-8 name',
   text: 'encode it as UTF-8',

@@ -30,6 +30,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   if (typed.data !== undefined) return;
   applyEnvVariables(command, io.env);
   const given = typed.context === undefined ? command.opts<ConnectionFlags>() : typed;
+  if ((typed.context ?? typed.endpoints) === undefined) rejectEmptyClusterVariable(given, io);
   const context = selectContext(typed.context, given, io);
   // A token and a password are alternatives, so one source gives both.
   const logins: readonly ConnectionFlags[] = [typed, urlLoginOf(given), given, urlLoginOf(context)];
@@ -49,6 +50,18 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   for (const field of CONNECTION_FIELDS) {
     command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');
   }
+}
+
+/**
+ * Rejects an empty variable that would have selected the cluster. If it counted as unset, the command would
+ * run on another cluster, such as that of the current context.
+ */
+function rejectEmptyClusterVariable({ endpoints, context }: ConnectionFlags, { env }: Io): void {
+  if ((endpoints ?? context) !== undefined) return;
+  const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => env[each] !== undefined);
+  if (variable === undefined) return;
+  const hint = 'give it a value, or unset it to use the default cluster';
+  throw invalidArgumentError(`${variable} is set but empty`, hint);
 }
 
 async function localEndpoint({ env }: Io): Promise<string | undefined> {

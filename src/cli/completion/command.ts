@@ -1,7 +1,8 @@
 /** Defines `completion`, which prints a script for a shell, and the hidden command that this script calls. */
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 
 import { choiceParser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 import type { Io } from '../terminal/io.ts';
 import { completionCandidates } from './candidates.ts';
 import { COMPLETION_SCRIPTS } from './scripts.ts';
@@ -16,7 +17,7 @@ export function addCompletionCommands(program: Command, io: Io): void {
     .action((shell: keyof typeof COMPLETION_SCRIPTS) => void io.stdout.write(COMPLETION_SCRIPTS[shell]));
   program
     .command('complete-words', { hidden: true })
-    .argument('[WORD...]', 'command-line arguments; the last one is completed')
+    .addArgument(allowEmpty(new Argument('[WORD...]', 'command-line arguments; the last one is completed')))
     .action((words: readonly string[]) => {
       const found = completionCandidates(program, words, io.env);
       const lines = found === 'files' ? [':files'] : found.map(({ word, about }) => `${word}\t${about}`);

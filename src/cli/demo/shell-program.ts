@@ -1,7 +1,7 @@
 /**
  * The commands of the demo's shell: the client commands of the command line, and some that control the demo.
  */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
@@ -12,7 +12,7 @@ import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { printStatus } from '../cluster/status-table.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { findCommand } from '../command/command-words.ts';
-import { configureCommander } from '../command/commander-setup.ts';
+import { createRootCommand } from '../command/commander-setup.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { shortenHelp } from '../command/short-help.ts';
 import { addDataCommands } from '../data/commands.ts';
@@ -56,10 +56,9 @@ const RESTART_MESSAGES = {
 const NODE_NAMES = 'n1, n2, …, leader, or a zone';
 
 export function buildShellProgram(context: ShellContext): Command {
-  const program: Command = new Command('shell')
+  const program: Command = createRootCommand('shell', context.io)
     .helpCommand('help [COMMAND]', 'List commands, or show help for a command')
     .configureHelp({ commandUsage: (command) => usageOf(command, program) });
-  configureCommander(program, context.io);
   const run: RunWithClient = async (command, use) => {
     const out = createCommandOutput(command, context);
     const stdin = (): Promise<never> => Promise.reject(missingInputError(command.name()));
@@ -119,9 +118,8 @@ function createCommandOutput(command: Command, { io, format, signal }: ShellCont
 }
 
 function missingInputError(command: string): QuorateError {
-  const isPut = command === 'put';
-  const hint = isPut ? "put KEY VALUE; use '' for an empty value" : `${command} FILE`;
-  return invalidArgumentError(`${command} requires a ${isPut ? 'value' : 'file'}`, hint);
+  const hint = command === 'put' ? "put KEY VALUE; use '' for an empty value" : `${command} FILE`;
+  return invalidArgumentError(`${command} cannot read standard input in the demo shell`, hint);
 }
 
 function addStatusCommand(program: Command, context: ShellContext): void {
@@ -228,7 +226,12 @@ function addPartitionCommands(program: Command, { cluster, printNotice, signal }
     .description('Heal the network partition')
     .action(async () => {
       await cluster.partition([]);
-      printNotice('all nodes can reach each other again');
+      const stopped = cluster.nodes.flatMap(({ id, alive }) => (alive ? [] : id));
+      if (stopped.length === 0) return printNotice('all nodes can reach each other again');
+      const isOne = stopped.length === 1;
+      printNotice(
+        `no partition remains, but ${stopped.join(', ')} ${isOne ? 'is' : 'are'} down; run restart ${stopped.join(' ')} to start ${isOne ? 'it' : 'them'}`,
+      );
     });
 }
 

@@ -47,7 +47,7 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
         'invalid or truncated. Keys are written in batches with new revisions, and other keys are unaffected. ' +
         'TTLs start at import time. An interrupted import is safe to rerun.',
     )
-    .argument('[FILE]', 'input file, or - for standard input', parseFilePath, '-')
+    .argument('<FILE>', 'input file, or - for standard input', parseFilePath)
     .option('--if-absent', 'skip existing keys')
     .option('--dry-run', 'validate the input without importing it')
     .addHelpText('after', IMPORT_EXAMPLES)

@@ -36,7 +36,7 @@ const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
 };
 const FORMAT_HINT =
   'each line must be an object {"key": K, "value": V}, as written by jq -c. For etcd data, use quorate import etcd; ' +
-  'to store a whole file as one value, use quorate put KEY <FILE';
+  'to store a whole file as one value, use quorate put KEY - <FILE';
 const KEY_FIELDS = new Set([
   'key',
   'value',

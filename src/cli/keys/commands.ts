@@ -13,6 +13,7 @@ import {
   quantityParser,
   utf8Parser,
 } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 import { fenceFlag } from '../fence/command.ts';
 import { parseLeaseId } from '../lease/command.ts';
 import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
@@ -25,10 +26,15 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .alias('set')
     .summary('Write a key')
     .description(
-      'Write a key. If VALUE is - or missing, the value is read from standard input, byte for byte.',
+      'Write a key. If VALUE is -, the value is read from standard input, byte for byte. Input that is empty or ' +
+        "only a line break is rejected; to write an empty value, pass '' as VALUE.",
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .argument('[VALUE]', '', utf8Parser('value'))
+    .addArgument(
+      allowEmpty(new Argument('<VALUE>', 'the value, or - to read it from standard input')).argParser(
+        utf8Parser('value'),
+      ),
+    )
     .option('--if-absent', 'only if the key does not exist (otherwise exit code 4)')
     .option('--if-present', 'only if the key exists')
     .addOption(ifRevisionFlag())
@@ -39,10 +45,10 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .option('--keep-lease', "preserve the key's existing lease")
     .addOption(fenceFlag())
     .addHelpText('after', PUT_EXAMPLES)
-    .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
+    .action(async (key: string, value: string, flags: PutFlags, command: Command) => {
       await run(command, async ({ db, out, stdin }) => {
         const { putKey } = await import('./actions.ts');
-        await putKey(db, out, key, value === undefined || value === '-' ? await stdin() : value, flags);
+        await putKey(db, out, key, value === '-' ? await stdin() : value, flags);
       });
     });
 }
@@ -91,31 +97,38 @@ interface DeleteFlags {
 }
 
 export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
-  return parent
-    .command('delete')
-    .alias('del')
-    .summary('Delete a key or all keys with a prefix')
-    .description(
-      'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
-    )
-    .argument('[KEY]', '', utf8Parser('key'))
-    .option('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix'))
-    .addOption(ifRevisionFlag())
-    .option('--yes', 'allow the empty prefix, which deletes all keys')
-    .addOption(fenceFlag())
-    .addHelpText('after', DELETE_EXAMPLES)
-    .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
-      const target = deleteTarget(key, flags);
-      const { ifRevision, fence } = flags;
-      await run(command, async ({ db, out }) => {
-        const { deleteKeys } = await import('./actions.ts');
-        const conditions = {
-          ...(ifRevision !== undefined && { ifRevision }),
-          ...(fence !== undefined && { fence }),
-        };
-        await deleteKeys(db, out, target, conditions);
-      });
-    });
+  return (
+    parent
+      .command('delete')
+      .alias('del')
+      .summary('Delete a key or all keys with a prefix')
+      .description(
+        'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
+      )
+      .argument('[KEY]', '', utf8Parser('key'))
+      // `deleteTarget` requires --yes for an empty prefix.
+      .addOption(
+        allowEmpty(new Option('--prefix <PREFIX>', 'delete all keys with this prefix')).argParser(
+          utf8Parser('prefix'),
+        ),
+      )
+      .addOption(ifRevisionFlag())
+      .option('--yes', 'allow the empty prefix, which deletes all keys')
+      .addOption(fenceFlag())
+      .addHelpText('after', DELETE_EXAMPLES)
+      .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
+        const target = deleteTarget(key, flags);
+        const { ifRevision, fence } = flags;
+        await run(command, async ({ db, out }) => {
+          const { deleteKeys } = await import('./actions.ts');
+          const conditions = {
+            ...(ifRevision !== undefined && { ifRevision }),
+            ...(fence !== undefined && { fence }),
+          };
+          await deleteKeys(db, out, target, conditions);
+        });
+      })
+  );
 }
 
 function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { readonly prefix: string } {
@@ -140,7 +153,7 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
       'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys. ' +
         'Keys are fetched in pages; --timeout applies to each page.',
     )
-    .argument('[PREFIX]', '', utf8Parser('prefix'), '')
+    .addArgument(allowEmpty(new Argument('[PREFIX]')).argParser(utf8Parser('prefix')).default(''))
     .option('--limit <N>', 'maximum number of keys', integerParser(1))
     .option('--reverse', 'list in reverse order')
     .option('--keys-only', 'omit values')
@@ -209,7 +222,7 @@ function parseInt64(text: string): bigint {
 const PUT_EXAMPLES = `
 Examples:
   quorate put config/color blue
-  quorate put config/motd < motd.txt
+  quorate put config/motd - < motd.txt
   quorate put jobs/7/owner me --if-absent
   quorate put sessions/42 alice --ttl 30m
   quorate put temperature -- -4`;

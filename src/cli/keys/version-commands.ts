@@ -38,7 +38,8 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
         'The current lease or TTL is preserved. Exit code 4 if the key is modified concurrently.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .argument('[REVISION]', 'revision to restore; default: the previous version', integerParser(1))
+    .argument('[REVISION]', 'revision to restore', integerParser(1))
+    .option('--previous', 'restore the previous version instead of REVISION')
     .addOption(ifRevisionFlag())
     .addOption(fenceFlag())
     .addHelpText('after', REVERT_EXAMPLES)
@@ -46,9 +47,12 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
       async (
         key: string,
         revision: number | undefined,
-        { ifRevision, fence }: RevertOptions,
+        { ifRevision, fence, previous = false }: RevertOptions & { readonly previous?: boolean },
         command: Command,
       ) => {
+        if (previous !== (revision === undefined)) {
+          command.error('error: specify either REVISION or --previous');
+        }
         const options = {
           ...(ifRevision !== undefined && { ifRevision }),
           ...(fence !== undefined && { fence }),
@@ -63,5 +67,5 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
 
 const REVERT_EXAMPLES = `
 Examples:
-  quorate revert config/color                       # undo the last put or delete
+  quorate revert config/color --previous            # undo the last put or delete
   quorate revert config/color 17 --if-revision 23   # only if last modified at revision 23`;

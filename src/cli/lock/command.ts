@@ -1,8 +1,9 @@
 /** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election. */
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 
 import { addEndpointsFlag } from '../command/client-flags.ts';
 import { parseDuration, utf8Parser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 import { parseTtl } from '../lease/command.ts';
 import type { Io } from '../terminal/io.ts';
 
@@ -35,7 +36,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
   for (const [kind, command] of [['lock', lock] as const, ['election', elect] as const]) {
     addEndpointsFlag(command)
       .argument('<NAME>', '', utf8Parser('name'))
-      .argument('<COMMAND...>', 'command and arguments, after --')
+      .addArgument(allowEmpty(new Argument('<COMMAND...>', 'command and arguments, after --')))
       .option(
         '--ttl <TIME>',
         `lease TTL, after which ${kind === 'lock' ? 'the lock' : 'leadership'} is released if this host fails; default 20s`,

@@ -1,9 +1,10 @@
 /** Defines `locks` and `unlock`. */
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 
 import type { LockKind } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { choiceParser, integerParser, utf8Parser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 
 const KINDS = ['lock', 'election', 'semaphore'] as const;
 
@@ -15,7 +16,7 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
       'List locks, elections and semaphores whose names start with PREFIX, with the holder or leader, fencing ' +
         'token, remaining TTL and number of waiters. -o json includes the first 20 waiters.',
     )
-    .argument('[PREFIX]', '', utf8Parser('name'), '')
+    .addArgument(allowEmpty(new Argument('[PREFIX]')).argParser(utf8Parser('name')).default(''))
     .option('--kind <KIND>', 'filter by kind: lock, election or semaphore', choiceParser(...KINDS))
     .option(
       '--name <NAME>',

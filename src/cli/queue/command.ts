@@ -1,9 +1,10 @@
 /** Defines `queue …`. */
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 
 import type { PurgeOptions } from '../../client/coordination/queue.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { utf8Parser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const queue = parent
@@ -17,7 +18,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     .description(
       'List the queues that have jobs or workers and whose names begin with PREFIX, with the number of jobs in each state.',
     )
-    .argument('[PREFIX]', '', utf8Parser('name'), '')
+    .addArgument(allowEmpty(new Argument('[PREFIX]')).argParser(utf8Parser('name')).default(''))
     .action(async (prefix: string) => {
       const { printQueues } = await import('./actions.ts');
       await run(list, (session) => printQueues(session, prefix));

@@ -2,10 +2,11 @@ import type { Command } from 'commander';
 
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
+import { suggestFlagForArgument } from '../command/commander-setup.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addTransferCommand(parent: Command, io: Io): Command {
-  return addClientFlags(parent.command('transfer'))
+  return addClientFlags(suggestFlagForArgument(parent.command('transfer'), '--to'))
     .summary('Transfer leadership to another node')
     .description(
       'Transfer leadership to another node, for example before host maintenance. Requests are delayed by a few ' +

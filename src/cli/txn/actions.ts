@@ -84,7 +84,18 @@ function reviveTxnValue(name: string, value: unknown): unknown {
   if (name === 'by' || name === 'lease') return toBigInt(value);
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   if ('b64' in value) return decodeBase64(value);
+  if (name === 'delete') rejectEmptyBounds(value);
   return ['scan', 'count', 'delete'].includes(name) ? { includeInternal: true, ...value } : value;
+}
+
+/** Rejects a range to delete whose prefix or start is empty, as it is after an unset shell variable. */
+function rejectEmptyBounds(range: object): void {
+  for (const [name, bound] of Object.entries(range)) {
+    const isEmpty = bound === '' || (bound instanceof Uint8Array && bound.length === 0);
+    if (!isEmpty || (name !== 'prefix' && name !== 'start')) continue;
+    const hint = `check for an unset shell variable; to delete from the first key on, use "start": "\\u0000", or quorate delete --prefix '' --yes for all keys`;
+    throw invalidArgumentError(`the "${name}" of a delete is empty`, hint);
+  }
 }
 
 /**

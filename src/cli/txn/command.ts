@@ -36,11 +36,13 @@ export function addCompactCommand(parent: Command, run: RunWithClient): Command 
     .description(
       'Remove the history before REVISION, which becomes the oldest readable revision. The leader compacts ' +
         'automatically: by default, history older than 10 minutes while the total exceeds 32 MiB (see --history-retention-bytes). ' +
-        'Without REVISION, remove all history, so that deleted keys no longer use disk space.',
+        'With --all, deleted keys no longer use disk space.',
     )
     .argument('[REVISION]', '', integerParser(1))
+    .option('--all', 'remove all history')
     .addHelpText('after', COMPACT_EXAMPLES)
-    .action(async (revision: number | undefined, _flags: object, command: Command) => {
+    .action(async (revision: number | undefined, { all = false }: { all?: boolean }, command: Command) => {
+      if (all !== (revision === undefined)) command.error('error: specify either REVISION or --all');
       await run(command, async ({ db, out }) => {
         const { compact } = await import('./actions.ts');
         await compact(db, out, revision);
@@ -82,7 +84,7 @@ Conditions {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!
 Operations {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
             each takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
-Ranges     {"prefix": P} or {"start": K, "end": K}; a delete rejects a missing or empty "end"
+Ranges     {"prefix": P} or {"start": K, "end": K}; a delete rejects an empty "prefix", "start" or "end"
 Fences     in a put, delete or increment, "fence": "$QUORATE_FENCE" is equivalent to --fence, as is
             "fence": {"lock": L, "token": N}
 Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits
@@ -98,5 +100,5 @@ Examples:
 
 const COMPACT_EXAMPLES = `
 Examples:
-  quorate compact
+  quorate compact --all
   quorate compact 12345`;

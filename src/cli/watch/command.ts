@@ -1,9 +1,10 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { choiceParser, integerParser, utf8Parser } from '../command/flags.ts';
+import { allowEmpty } from '../command/omitted-values.ts';
 import type { WatchFlags } from './actions.ts';
 
 export function addWatchCommand(parent: Command, run: RunWithClient): Command {
@@ -15,7 +16,11 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
         'change on a terminal, otherwise one line of JSON per revision. No change is missed when nodes fail. ' +
         '--timeout applies only to starting the watch.',
     )
-    .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8Parser('prefix'))
+    .addArgument(
+      allowEmpty(new Argument('[PREFIX]', 'watch the keys with this prefix; default: all keys')).argParser(
+        utf8Parser('prefix'),
+      ),
+    )
     .option('--key <KEY>', 'watch only this key', utf8Parser('key'))
     .option('--from <N>', 'start revision; default: only new changes', integerParser(1))
     .option('--snapshot', 'first print the existing keys, then their changes')

@@ -195,7 +195,7 @@ describe('the shell, from a pipe', () => {
       'gte a',
       'get nowhere',
       'kill n9',
-      'put a',
+      'put a -',
       "put a 'b",
       'put a --if-absent x',
       // The same command as in the help's examples.
@@ -203,6 +203,7 @@ describe('the shell, from a pipe', () => {
       'lease keep-alive 5',
       'help --all',
       'kill n1 n2 n3',
+      'heal',
       'status',
     ];
     const { code, out, err } = await quorate(['demo', '--port', String(await freeDemoPort())], {
@@ -211,10 +212,13 @@ describe('the shell, from a pipe', () => {
     expect(err).toContain("error[INVALID_ARGUMENT]: unknown command 'gte'\nhint: Did you mean get?");
     expect(err).toContain('error[NOT_FOUND]: key "nowhere" not found');
     expect(err).toContain('error[INVALID_ARGUMENT]: node "n9" not found\nhint: available nodes: n1, n2, n3');
-    expect(err).toContain('error[INVALID_ARGUMENT]: put requires a value');
+    expect(err).toContain('error[INVALID_ARGUMENT]: put cannot read standard input in the demo shell');
     expect(err).toContain('error[INVALID_ARGUMENT]: unterminated quote');
     expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: use lease keep-alive ID --once, /);
     expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: run restart NODE to start a stopped node, /);
+    expect(err).toContain(
+      'no partition remains, but n1, n2, n3 are down; run restart n1 n2 n3 to start them',
+    );
     expect(out).toMatch(/^\d+\nx\n/);
     expect(out).toContain('compact');
     expect(code).toBe(2);

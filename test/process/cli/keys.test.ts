@@ -71,12 +71,12 @@ describe('keys from the command line', () => {
     tags: ['long'],
   }, async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
-    const put = await quorate(['put', 'bytes'], { env, input: bytes });
+    const put = await quorate(['put', 'bytes', '-'], { env, input: bytes });
     expect(put.code).toBe(0);
     expect(JSON.parse(await ok('get', 'bytes', '-o', 'json')).value).toEqual({
       b64: Buffer.from(bytes).toString('base64'),
     });
-    await quorate(['put', 'line'], { env, input: 'text\n' });
+    await quorate(['put', 'line', '-'], { env, input: 'text\n' });
     expect(await ok('get', 'line')).toBe('text\n');
   });
 

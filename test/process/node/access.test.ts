@@ -92,7 +92,7 @@ test('permissions apply to all users, also after a change and on open connection
   expect(await app.leases.get(lease.id)).toBeUndefined();
 
   const saved = path.join(cluster.backend.dir, 'saved');
-  for (const line of [['status'], ['compact'], ['snapshot', 'save', saved], ['access', 'export']]) {
+  for (const line of [['status'], ['compact', '--all'], ['snapshot', 'save', saved], ['access', 'export']]) {
     expect(await cli('app', line)).toMatchObject({ err: expect.stringContaining('PERMISSION_DENIED') });
   }
   expect(await cli('backup', ['snapshot', 'save', saved])).toMatchObject({ code: 0 });

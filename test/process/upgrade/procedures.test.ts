@@ -133,7 +133,7 @@ test(
     await expectAllToRunAfter('the first rules');
 
     const serials = await run(`certs --dir ${certs} --serials app`);
-    await run(`certs --dir ${certs} --renew`);
+    await run(`certs --dir ${certs} --renew-all`);
     await expectAllToRunAfter('a renewal of all certificates');
     await run(`access revoke ${serials}`);
     await expectAllToRunAfter('the revocation of the old certificate');

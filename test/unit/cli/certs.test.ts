@@ -122,7 +122,7 @@ async function certificateIn(place: string): Promise<X509Certificate> {
 test('the serial numbers of a name include those of its replaced certificates, and no others', async () => {
   const output = path.join(dir, 'serials');
   const serials: string[] = [];
-  for (const args of [[...PEERS, '--clients', 'ci,web-ci'], ['--renew'], ['--clients', 'ci']]) {
+  for (const args of [[...PEERS, '--clients', 'ci,web-ci'], ['--renew-all'], ['--clients', 'ci']]) {
     await certs(output, ...args);
     serials.push((await certificateIn(`${output}/ci`)).serialNumber);
   }
@@ -131,7 +131,7 @@ test('the serial numbers of a name include those of its replaced certificates, a
   expect(await certs(output, '--serials', 'nobody')).toContain('no certificate was issued for "nobody" in');
 });
 
-test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
+test.each([[['--renew-all']], [['--renew', 'n1']], [PEERS]])(
   'a certificate that is renewed with %j keeps its names',
   async (args) => {
     const output = await mkdtemp(path.join(dir, 'renewed-'));
@@ -176,7 +176,7 @@ test('a misspelled directory or name is rejected, and no CA is created', async (
   const output = path.join(dir, 'misspelled');
   expect(await certs(output)).toContain('--peers is required');
   expect(await certs(output, '--clients', 'ci')).toMatch(/no CA found in .*misspelled/u);
-  expect(await certs(output, '--renew')).toContain('misspelled has no certificate to renew');
+  expect(await certs(output, '--renew-all')).toContain('misspelled has no certificate to renew');
   await expect(readFile(output)).rejects.toMatchObject({ code: 'ENOENT' });
   await certs(output, ...PEERS);
   expect(await certs(output, '--renew', 'n9')).toContain('n9 has no certificate to renew');
@@ -212,7 +212,7 @@ test('--cluster writes the whole directory of each node and of the backup job, w
   });
 });
 
-test.each([[CLUSTER], [['--renew']], [['--clients', 'ci']]])(
+test.each([[CLUSTER], [['--renew-all']], [['--clients', 'ci']]])(
   '%j keeps edited settings and units',
   async (args) => {
     const output = await newCluster();

@@ -76,7 +76,7 @@ test('history lists the versions, and revert undoes a change', async () => {
   await db.put('k', 'two');
   await db.delete('k');
   expect((await quorate('history k')).out).toBe('4\tdelete\t\n3\tput\ttwo\n2\tput\tone\n');
-  await quorate('revert k');
+  await quorate('revert k --previous');
   expect((await db.get('k'))?.text()).toBe('two');
   expect((await quorate('revert k 2 --if-revision 3')).code).toBe(4);
   await quorate('revert k 2 --if-revision 5');
@@ -175,8 +175,8 @@ describe('export and import', () => {
   });
 
   test.each([
-    ['import', 'last'],
-    ['import --if-absent', 'first'],
+    ['import -', 'last'],
+    ['import - --if-absent', 'first'],
   ])('of two lines with the same key, %s keeps the %s', async (line, kept) => {
     const input = '{"key":"k","value":"first"}\n{"key":{"b64":"aw=="},"value":"last"}';
     expect(await quorate(line, input)).toMatchObject({ code: 0, err: '' });

@@ -24,6 +24,17 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     // The suggestion may not be the intended command.
     ['bet a b', "unknown command 'bet'", 'quorate --help'],
     ['--endpoints a:1 statsu', "unknown command 'statsu'", 'Did you mean status?'],
+    ['incr k', "unknown command 'incr'", 'Did you mean increment?'],
+    ['version', "unknown command 'version'", 'Did you mean --version?'],
+    ['keys', "unknown command 'keys'", 'Did you mean scan?'],
+    ['rm k', "unknown command 'rm'", 'Did you mean delete?'],
+    ['member rm n1', "unknown command 'rm'", 'Did you mean remove?'],
+    ['help move-leader', "unknown command 'move-leader'", 'Did you mean transfer?'],
+    ['transfer n2', 'too many arguments', 'Did you mean transfer --to n2?'],
+    // No name is close enough for a suggestion.
+    ['restart', "unknown command 'restart'", 'hint: quorate --help'],
+    ['put k v --if-exist', "unknown option '--if-exist'", 'hint: quorate put --help'],
+    ['put k', "missing required argument 'VALUE'", 'or - to read it from standard input'],
     ['--limit 1 get k', "unknown option '--limit'", 'quorate get --help'],
     ['certs --dir -', 'it must be a directory', 'quorate certs --help'],
     ['lease grnt 30s', "unknown command 'grnt'", 'quorate lease --help'],
@@ -318,11 +329,11 @@ test('status without a cluster exits with 5 and names the endpoints that it trie
   expect({ code, out }).toEqual({ code: 5, out: '' });
 });
 
-test('put without a value reads standard input to its end, and says so', async () => {
+test('put with - reads standard input to its end, and says so', async () => {
   await using store = await StoreNode.start();
   const stdin = new PassThrough();
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
-  const ended = runCli(['put', 'a'], io);
+  const ended = runCli(['put', 'a', '-'], io);
   await vi.waitFor(
     () => expect(io.captured.err()).toBe('still waiting for the end of standard input\n'),
     10_000,
@@ -345,7 +356,7 @@ test('a directory is rejected as a value', async () => {
   const directory = openSync('.', 'r');
   const stdin = Object.assign(new PassThrough().end(), { fd: directory });
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
-  expect(await runCli(['put', 'a'], io)).toBe(2);
+  expect(await runCli(['put', 'a', '-'], io)).toBe(2);
   closeSync(directory);
   expect(io.captured.err()).toContain('standard input is a directory');
   expect(store.revision).toBe(1);

@@ -53,7 +53,7 @@ test('compact without a revision removes the whole history, including the last r
   await quorate(store, 'txn', '{"do":[{"put":"a","value":"x"}]}');
   await quorate(store, 'txn', '{"do":[{"delete":"a"}]}');
   for (const time of ['first', 'second']) {
-    expect(await quorate(store, 'compact'), time).toEqual({ code: 0, out: '4\n', err: '' });
+    expect(await quorate(store, 'compact --all'), time).toEqual({ code: 0, out: '4\n', err: '' });
   }
 });
 

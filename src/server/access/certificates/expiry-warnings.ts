@@ -29,7 +29,7 @@ export class ExpiryWarnings {
     if (this.#warnedDays.size >= MAX_CACHE_ENTRIES) this.#warnedDays.clear();
     this.#warnedDays.set(owner, days);
     const validUntil = new Date(expiresAt).toISOString();
-    const renew = 'renew it, for example with quorate certs --dir DIR --renew';
+    const renew = 'renew it, for example with quorate certs --dir DIR --renew-all';
     if (days > 0) this.#log.warn({ validUntil }, `the certificate of ${owner} expires soon; ${renew}`);
     else this.#log.error({ validUntil }, `the certificate of ${owner} has expired; ${renew}`);
   }

@@ -1,0 +1,193 @@
+/** What an unset shell variable or empty input does to each command. */
+import type { Command, Option } from 'commander';
+import { describe, expect, test } from 'vitest';
+
+import { buildProgram, runCli } from '../../../src/cli/program.ts';
+import { StoreNode } from '../client/store-node.ts';
+import { fakeIo } from './fake-io.ts';
+
+function leavesOf(
+  command: Command,
+  path: readonly string[],
+): { path: readonly string[]; command: Command }[] {
+  if (command.commands.length === 0) return [{ path, command }];
+  return command.commands.flatMap((each) => leavesOf(each, [...path, each.name()]));
+}
+
+const newProgram = (): Command => buildProgram(fakeIo(), () => {});
+const COMMANDS = leavesOf(newProgram(), []);
+
+/** Valid values for the parsers of all arguments and required flags. */
+const SAMPLES = ['1', '1s', '1/1', 'put', 'bash', 'leader-pause'];
+
+function sampleFor({ parseArg }: Pick<Option, 'parseArg'>): string {
+  const isValid = (sample: string): boolean => {
+    try {
+      parseArg?.(sample, undefined);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  return SAMPLES.find(isValid) ?? expect.unreachable('a sample is valid');
+}
+
+/** Whether the line passes all checks before the command's action, which is not run. */
+async function reachesAction(path: readonly string[], words: readonly string[]): Promise<boolean> {
+  const program = newProgram();
+  for (const { command } of leavesOf(program, [])) command.action(() => {});
+  return await program.parseAsync([...path, ...words], { from: 'user' }).then(
+    () => true,
+    () => false,
+  );
+}
+
+function validLineOf({ registeredArguments, options }: Command): { flags: string[]; args: string[] } {
+  const flags = options.flatMap((each) => (each.mandatory ? [`${each.long}=${sampleFor(each)}`] : []));
+  return { flags, args: registeredArguments.map(sampleFor) };
+}
+
+describe('in all commands', () => {
+  test('an empty string is accepted only where it is harmless', async () => {
+    const accepted: string[] = [];
+    for (const { path, command } of COMMANDS) {
+      const { flags, args } = validLineOf(command);
+      expect(await reachesAction(path, [...flags, ...args]), path.join(' ')).toBe(true);
+      const lines = [
+        ...command.registeredArguments.map((each, at) => ({ name: each.name(), words: args.with(at, '') })),
+        ...command.options
+          .filter(({ required, optional }) => required || optional)
+          .map(({ long = '' }) => ({ name: long, words: [...args, long, ''] })),
+      ];
+      for (const { name, words } of lines) {
+        if (await reachesAction(path, [...flags, ...words])) accepted.push([...path, name].join(' '));
+      }
+    }
+    expect(accepted).toEqual([
+      'certs --clients', // issues fewer certificates
+      'put VALUE',
+      'delete --prefix', // requires --yes
+      'scan PREFIX',
+      'watch PREFIX',
+      'lock COMMAND',
+      'elect COMMAND',
+      'locks PREFIX',
+      'queue list PREFIX',
+      'complete-words WORD',
+    ]);
+  }, 60_000);
+
+  test('a flag without its value does not take the next flag as one', async () => {
+    const accepted: string[] = [];
+    for (const { path, command } of COMMANDS) {
+      const { flags, args } = validLineOf(command);
+      for (const { long = '' } of command.options.filter(({ required }) => required)) {
+        if (await reachesAction(path, [...flags, ...args, long, long])) {
+          accepted.push([...path, long].join(' '));
+        }
+      }
+    }
+    expect(accepted).toEqual([]);
+  }, 60_000);
+
+  // Before adding to this list, check what the command does if an unset variable drops the value.
+  test('a value is optional only if its omission overwrites and deletes nothing', () => {
+    const optional = COMMANDS.flatMap(({ path, command: { registeredArguments, options } }) =>
+      [
+        ...registeredArguments.filter(({ required }) => !required).map((each) => each.name()),
+        ...options
+          .filter((each) => each.optional && !each.required && !each.flags.includes('BOOLEAN'))
+          .map(({ long }) => long),
+      ].map((name) => [...path, name].join(' ')),
+    );
+    const requiresFlagInstead = [
+      'member add ID',
+      'delete KEY',
+      'revert REVISION',
+      'lease revoke ID',
+      'fence remove PREFIX',
+      'session close ID',
+      'compact REVISION',
+      'queue retry ID',
+      'queue remove ID',
+      'context use NAME',
+    ];
+    const onlyReads = [
+      'export keys FILE',
+      'scan PREFIX',
+      'watch PREFIX',
+      'lease limit N',
+      'locks PREFIX',
+      'queue list PREFIX',
+      'complete-words WORD',
+    ];
+    const others = [
+      'drill FAULT',
+      'bench OPERATION', // uses its own keys
+      'snapshot restore FILE', // changes only a corrupt directory, and keeps its files
+      'increment N', // adds 1
+      'txn FILE', // requires a transaction on standard input
+    ];
+    expect(optional.toSorted()).toEqual([...requiresFlagInstead, ...onlyReads, ...others].toSorted());
+  });
+});
+
+async function quorate(store: StoreNode, words: readonly string[], input = '', env = {}) {
+  const io = fakeIo({ input, env: { QUORATE_ENDPOINTS: store.node.url, ...env } });
+  return { code: await runCli(words, io), out: io.captured.out(), err: io.captured.err() };
+}
+
+test.each([
+  ['put k', 'the remaining lines of a loop\n', "missing required argument 'VALUE'"],
+  ['put k -', '', 'standard input is empty'],
+  ['put k -', '\n', 'standard input is only a line break'],
+  [
+    'put k v --access-token --if-absent',
+    '',
+    '--access-token requires a value, but is followed by --if-absent',
+  ],
+  ['delete', '', 'requires either KEY or --prefix'],
+  ['delete --prefix --yes', '', '--prefix requires a value'],
+  ['revert k', '', 'specify either REVISION or --previous'],
+  ['compact', '', 'specify either REVISION or --all'],
+  ['import', '{"key": "k", "value": "other"}\n', "missing required argument 'FILE'"],
+  ['import -', '', 'the input is empty'],
+  ['txn', '', 'standard input is empty'],
+  ['txn', '{"do": [{"delete": {"prefix": ""}}]}', 'the "prefix" of a delete is empty'],
+  ['txn', '{"do": [{"delete": {"prefix": {"b64": ""}}}]}', 'the "prefix" of a delete is empty'],
+  ['txn', '{"do": [{"delete": {"start": "", "end": "z"}}]}', 'the "start" of a delete is empty'],
+  ['access apply -', '# generated\n\n', 'standard input is empty or has only comments'],
+  ['lock -- env true', '', 'NAME is missing before --'],
+  ['lock --label job -- env true', '', 'NAME is missing before --'],
+  ['lease revoke', '', 'specify either ID or --principal'],
+  ['fence remove', '', 'specify either PREFIX or --principal'],
+  ['session close', '', 'specify either ID or --principal'],
+  ['queue retry q', '', 'specify either ID or --all'],
+  ['queue remove q', '', 'specify either ID or --all'],
+])('%s with the input %j changes nothing', async (line, input, problem) => {
+  await using store = await StoreNode.start();
+  await quorate(store, ['put', 'k', 'old']);
+  await quorate(store, ['put', 'k', 'new']);
+  const { code, err } = await quorate(store, line.split(' '), input);
+  expect(err).toContain(problem);
+  expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 3 });
+});
+
+test("put writes '' as an empty value, and a flag takes any value after =", async () => {
+  await using store = await StoreNode.start();
+  expect(await quorate(store, ['put', '--', '--yes', ''])).toMatchObject({ code: 0 });
+  expect(await quorate(store, ['get', '--', '--yes'])).toMatchObject({ code: 0, out: '' });
+  expect((await quorate(store, ['delete', '--prefix=--yes'])).out.trim()).toBe('1');
+});
+
+test.each(['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'])(
+  'an empty %s does not select the default cluster, but a flag overrides it',
+  async (variable) => {
+    const io = fakeIo({ env: { [variable]: '', QUORATE_TIMEOUT: '100ms' } });
+    expect(await runCli(['get', 'k'], io)).toBe(2);
+    expect(io.captured.err()).toContain(`${variable} is set but empty`);
+    await using store = await StoreNode.start();
+    const line = ['put', 'k', 'v', '--endpoints', store.node.url];
+    expect(await quorate(store, line, '', { [variable]: '' })).toMatchObject({ code: 0 });
+  },
+);
