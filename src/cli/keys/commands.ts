@@ -92,57 +92,45 @@ export function addGetCommand(parent: Command, run: RunWithClient): Command {
 interface DeleteFlags {
   readonly prefix?: string;
   readonly ifRevision?: number;
-  readonly yes?: boolean;
+  readonly all?: boolean;
   readonly fence?: LockToken;
 }
 
 export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
-  return (
-    parent
-      .command('delete')
-      .alias('del')
-      .summary('Delete a key or all keys with a prefix')
-      .description(
-        'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
-      )
-      .argument('[KEY]', '', utf8Parser('key'))
-      // `deleteTarget` requires --yes for an empty prefix.
-      .addOption(
-        allowEmpty(new Option('--prefix <PREFIX>', 'delete all keys with this prefix')).argParser(
-          utf8Parser('prefix'),
-        ),
-      )
-      .addOption(ifRevisionFlag())
-      .option('--yes', 'allow the empty prefix, which deletes all keys')
-      .addOption(fenceFlag())
-      .addHelpText('after', DELETE_EXAMPLES)
-      .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
-        const target = deleteTarget(key, flags);
-        const { ifRevision, fence } = flags;
-        await run(command, async ({ db, out }) => {
-          const { deleteKeys } = await import('./actions.ts');
-          const conditions = {
-            ...(ifRevision !== undefined && { ifRevision }),
-            ...(fence !== undefined && { fence }),
-          };
-          await deleteKeys(db, out, target, conditions);
-        });
-      })
-  );
+  return parent
+    .command('delete')
+    .alias('del')
+    .summary('Delete a key or all keys with a prefix')
+    .description(
+      'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
+    )
+    .argument('[KEY]', '', utf8Parser('key'))
+    .option('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix'))
+    .option('--all', 'delete all keys')
+    .addOption(ifRevisionFlag())
+    .addOption(fenceFlag())
+    .addHelpText('after', DELETE_EXAMPLES)
+    .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
+      const target = deleteTarget(key, flags);
+      const { ifRevision, fence } = flags;
+      await run(command, async ({ db, out }) => {
+        const { deleteKeys } = await import('./actions.ts');
+        const conditions = {
+          ...(ifRevision !== undefined && { ifRevision }),
+          ...(fence !== undefined && { fence }),
+        };
+        await deleteKeys(db, out, target, conditions);
+      });
+    });
 }
 
 function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { readonly prefix: string } {
-  const { prefix, ifRevision, yes = false } = flags;
-  if ((key === undefined) === (prefix === undefined)) {
-    throw invalidArgumentError('delete requires either KEY or --prefix PREFIX');
+  const { prefix, all, ifRevision } = flags;
+  if ([key, prefix, all].filter((each) => each !== undefined).length !== 1) {
+    throw invalidArgumentError('delete requires one of KEY, --prefix PREFIX and --all');
   }
   if (key !== undefined) return key;
-  if (ifRevision !== undefined) {
-    throw invalidArgumentError('--if-revision cannot be used with --prefix');
-  }
-  if (prefix === '' && !yes) {
-    throw invalidArgumentError('an empty prefix matches all keys', 'add --yes to delete all keys');
-  }
+  if (ifRevision !== undefined) throw invalidArgumentError('--if-revision requires KEY');
   return { prefix: prefix ?? '' };
 }
 

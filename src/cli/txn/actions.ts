@@ -93,7 +93,7 @@ function rejectEmptyBounds(range: object): void {
   for (const [name, bound] of Object.entries(range)) {
     const isEmpty = bound === '' || (bound instanceof Uint8Array && bound.length === 0);
     if (!isEmpty || (name !== 'prefix' && name !== 'start')) continue;
-    const hint = `check for an unset shell variable; to delete from the first key on, use "start": "\\u0000", or quorate delete --prefix '' --yes for all keys`;
+    const hint = `check for an unset shell variable; to delete from the first key on, use "start": "\\u0000", or quorate delete --all for all keys`;
     throw invalidArgumentError(`the "${name}" of a delete is empty`, hint);
   }
 }

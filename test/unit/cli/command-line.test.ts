@@ -279,5 +279,5 @@ test('commands on all keys include those of locks and queues', async () => {
   expect((await quorate('scan')).out).toContain('~lock/x#1');
   expect((await quorate('scan --count')).out.trim()).toBe('1');
   expect((await quorate('txn', '{"do":[{"count":{"prefix":""}}]}')).out).toContain('"results":[1]');
-  expect((await quorate('delete --prefix= --yes')).out.trim()).toBe('1');
+  expect((await quorate('delete --all')).out.trim()).toBe('1');
 });

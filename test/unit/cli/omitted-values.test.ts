@@ -66,7 +66,6 @@ describe('in all commands', () => {
     expect(accepted).toEqual([
       'certs --clients', // issues fewer certificates
       'put VALUE',
-      'delete --prefix', // requires --yes
       'scan PREFIX',
       'watch PREFIX',
       'lock COMMAND',
@@ -146,8 +145,9 @@ test.each([
     '',
     '--access-token requires a value, but is followed by --if-absent',
   ],
-  ['delete', '', 'requires either KEY or --prefix'],
-  ['delete --prefix --yes', '', '--prefix requires a value'],
+  ['delete', '', 'requires one of KEY, --prefix PREFIX and --all'],
+  ['delete --prefix --all', '', '--prefix requires a value'],
+  ['delete --prefix=', '', '--prefix is empty'],
   ['revert k', '', 'specify either REVISION or --previous'],
   ['compact', '', 'specify either REVISION or --all'],
   ['import', '{"key": "k", "value": "other"}\n', "missing required argument 'FILE'"],
@@ -175,9 +175,9 @@ test.each([
 
 test("put writes '' as an empty value, and a flag takes any value after =", async () => {
   await using store = await StoreNode.start();
-  expect(await quorate(store, ['put', '--', '--yes', ''])).toMatchObject({ code: 0 });
-  expect(await quorate(store, ['get', '--', '--yes'])).toMatchObject({ code: 0, out: '' });
-  expect((await quorate(store, ['delete', '--prefix=--yes'])).out.trim()).toBe('1');
+  expect(await quorate(store, ['put', '--', '--all', ''])).toMatchObject({ code: 0 });
+  expect(await quorate(store, ['get', '--', '--all'])).toMatchObject({ code: 0, out: '' });
+  expect((await quorate(store, ['delete', '--prefix=--all'])).out.trim()).toBe('1');
 });
 
 test.each(['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'])(

@@ -100,10 +100,9 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
       '',
     ],
     ['resolve 5', 'invalid OPERATION "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],
-    ['delete', 'delete requires either KEY or --prefix PREFIX', ''],
-    ['delete k --prefix p', 'delete requires either KEY or --prefix PREFIX', ''],
-    ['delete --prefix p --if-revision 3', '--if-revision cannot be used with --prefix', ''],
-    ['delete --prefix=', 'an empty prefix matches all keys', 'add --yes to delete all keys'],
+    ['delete', 'delete requires one of KEY, --prefix PREFIX and --all', ''],
+    ['delete k --prefix p', 'delete requires one of KEY, --prefix PREFIX and --all', ''],
+    ['delete --prefix p --if-revision 3', '--if-revision requires KEY', ''],
     ['scan --count --limit 2', '--count cannot be used with --limit', ''],
     // Results from `--data "$DIR"` with a misspelled variable. It would be the working directory.
     ['demo --port 65530 --data=', 'invalid --data "": it must be a path', 'quorate demo --help'],
