@@ -9,13 +9,13 @@ import type {
 } from '../kv/contract/operation-and-query-types.ts';
 import { withoutPool } from '../wire/bytes/unpooled.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-error.ts';
 import type {
   ClientMessage,
   ReceivedWrite,
   RequestId,
   ServerMessage,
 } from '../wire/messages/client-protocol.ts';
+import { errorFromFailedMessage, errorFromFailure } from '../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
 import { messageOf } from '../wire/thrown.ts';
 import type {

@@ -5,7 +5,7 @@ import type {
   Operation,
   OperationResponse,
 } from '../../src/kv/contract/operation-and-query-types.ts';
-import { errorFromFailure } from '../../src/wire/failure-to-error.ts';
+import { errorFromFailure } from '../../src/wire/messages/failure-to-error.ts';
 import { readLevelName } from '../../src/wire/messages/read-level.ts';
 
 interface Machine {

@@ -11,8 +11,8 @@
  */
 import type { Millis } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { Revision, ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
+import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import { compareLineage } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, hasConflictingLeaders, memberIdsByAddress, reportedLeader } from './cluster-view.ts';

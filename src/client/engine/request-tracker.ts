@@ -4,7 +4,7 @@
  */
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
-import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { SendQueues } from './queues/send-queues.ts';
 import { predecessorsOf, WriteOrder } from './queues/write-order.ts';

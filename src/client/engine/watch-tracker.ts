@@ -4,9 +4,9 @@
 import type { Millis } from '../../base/clock.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
-import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { DecodeResult } from '../../wire/frames/decoding.ts';
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';

@@ -1,8 +1,8 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by ID. */
 
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
+import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';

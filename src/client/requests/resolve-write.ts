@@ -1,8 +1,8 @@
 /** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
 
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
+import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';

@@ -2,13 +2,13 @@
 
 import { hasType } from '../../base/has-type.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import type {
   AnyQueryResult,
   Operation,
   OperationResponse,
   ReadLevel,
 } from '../../wire/messages/client-protocol.ts';
+import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';

@@ -1,6 +1,6 @@
 import type { LocalWatchMessage } from '../../api/local-client.ts';
 import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
-import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { EtcdError } from '../contract/etcd-errors.ts';

@@ -1,6 +1,6 @@
 /** etcd's errors: their gRPC status codes, and the exact messages by which clients recognize them. */
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
-import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
+import { IMPORTING_MESSAGE } from '../../wire/messages/failure-to-error.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { TooManyFields } from '../protobuf/wire.ts';
 

@@ -16,7 +16,7 @@ import type { EventLog, EventLogRecord } from '../../kv/event-log/event-log-tabl
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorFromFailure } from '../../wire/failure-to-error.ts';
+import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import type { LeaderRequests } from '../cluster/members/leader-requests.ts';

@@ -7,7 +7,7 @@ import { writePayload } from '../../../src/client/engine/rules/request-payload.t
 import { ImportWriter } from '../../../src/migration/import-writer.ts';
 import type { ImportOperation } from '../../../src/ops/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
+import { errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import { withLease, withoutLease } from '../model/leases.ts';
 import {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
+import { errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 import { nodePlatform } from '../../support/node-platform.ts';
 import { StoreNode } from './store-node.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { toEtcdError } from '../../../src/etcd/contract/etcd-errors.ts';
-import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
+import { errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
 
 test('the error for a transaction that compares too many keys names the limit', () => {
   const cause = { code: 'TOO_MANY_OPERATIONS', limit: 250_000, unit: 'keys' } as const;

@@ -5,7 +5,7 @@ import type { KvRecord, Operation } from '../../../src/kv/contract/operation-and
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import { ImportWriter } from '../../../src/migration/import-writer.ts';
 import { checkImport } from '../../../src/server/loop/watches/rejections.ts';
-import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
+import { errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put, Store } from './store.ts';

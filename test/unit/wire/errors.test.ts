@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
-import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/failure-to-error.ts';
+import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
 /** Programs compare these names, so they must not change. */

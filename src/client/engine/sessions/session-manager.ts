@@ -13,8 +13,8 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { errorFromFailure } from '../../../wire/failure-to-error.ts';
 import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
+import { errorFromFailure } from '../../../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { RequestPayload } from '../rules/request-payload.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';

@@ -1,7 +1,7 @@
 /** Keeps clients from reading an unfinished import. */
 import type { AnyQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ImportProgress } from '../../../kv/contract/state-row.ts';
-import { IMPORTING_MESSAGE } from '../../../wire/failure-to-error.ts';
+import { IMPORTING_MESSAGE } from '../../../wire/messages/failure-to-error.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** The reasons why a node rejects or cancels a watch. */
 import type { ChangeLog } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import { IMPORTING_MESSAGE } from '../../../wire/failure-to-error.ts';
 import type { ClientMessage } from '../../../wire/messages/client-protocol.ts';
+import { IMPORTING_MESSAGE } from '../../../wire/messages/failure-to-error.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
 import { checkRange } from '../../access/authorization/request-checks.ts';
 import type { NodeLimits } from '../../config/settings.ts';

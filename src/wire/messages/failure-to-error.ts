@@ -6,10 +6,10 @@ import type {
   Operation,
   QuotaFailure,
   TxnStep,
-} from '../kv/contract/operation-and-query-types.ts';
-import { isBytes } from './bytes/is-bytes.ts';
-import { lenientDecoder } from './bytes/text-coders.ts';
-import { errorWithHint, QuorateError } from './errors.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
+import { isBytes } from '../bytes/is-bytes.ts';
+import { lenientDecoder } from '../bytes/text-coders.ts';
+import { errorWithHint, QuorateError } from '../errors.ts';
 
 export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
 
@@ -153,25 +153,18 @@ function stepAt(txn: Operation | TxnStep | undefined, path: string): Operation |
 }
 
 function conflictError(current: KvRecord | null, write: Operation | TxnStep | undefined): QuorateError {
-  const currentRevision = current?.modRevision ?? 0;
-  const found = current === null ? 'does not exist' : `exists with revision ${currentRevision}`;
-  const target = write?.type === 'put' ? write.key : write?.type === 'delete' ? write.target : undefined;
-  if (
-    write === undefined ||
-    target === undefined ||
-    !('conditions' in write) ||
-    write.conditions.length === 0
-  ) {
-    return new QuorateError('CONFLICT', `condition failed: the key ${found}`, {
-      details: { currentRevision },
-    });
+  const details = { currentRevision: current?.modRevision ?? 0 };
+  const found = current === null ? 'does not exist' : `exists with revision ${current.modRevision}`;
+  if ((write?.type !== 'put' && write?.type !== 'delete') || write.conditions.length === 0) {
+    return new QuorateError('CONFLICT', `condition failed: the key ${found}`, { details });
   }
+  const target = write.type === 'put' ? write.key : write.target;
   const key = lenientDecoder.decode(isBytes(target) ? target : target.start);
   const hasVersion = current !== null && write.conditions.some(({ type }) => type === 'version');
   const state = hasVersion ? `${found} and version ${current.version}` : found;
   const required = write.conditions.map(describeCondition).join(' and ');
   const message = `condition failed: the key ${JSON.stringify(key)} must ${required}, but it ${state}`;
-  return new QuorateError('CONFLICT', message, { details: { currentRevision } });
+  return new QuorateError('CONFLICT', message, { details });
 }
 
 function describeCondition(condition: Condition): string {
