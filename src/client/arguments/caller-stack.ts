@@ -44,8 +44,8 @@ export function withCallerStack<T>(call: string, promise: Promise<T>): Promise<T
 }
 
 /**
- * Marks what a function of the application has thrown, such as that of `transact`. The enclosing call then
- * rejects with the same object, and keeps the frames that show where it was thrown.
+ * Marks what a function of the application has thrown, such as that of `transact`. The error of the enclosing
+ * call then keeps the frames that show where it was thrown.
  */
 export function fromApplication(thrown: unknown): unknown {
   if (QuorateError.is(thrown)) thrownByApplication.add(thrown);
@@ -58,6 +58,8 @@ function reportingCaller(call: string, method: Method): Method {
     const result = method.apply(this, args);
     if (typeof result !== 'object' || result === null) return result;
     if ('catch' in result && isMethod(result.catch)) return result.catch(rethrow);
+    // Replacing `next` on one array iterator would make V8 drop its fast paths for all of them.
+    if (Symbol.iterator in result) return result;
     if ('next' in result && isMethod(result.next)) {
       result.next = reportingCaller(call, result.next);
     } else if (Symbol.asyncIterator in result && Object.hasOwn(result, Symbol.asyncIterator)) {
@@ -76,17 +78,19 @@ function rethrowWithCaller(call: string): (error: unknown) => never {
   return (error) => {
     // Rejecting for overload must stay cheaper than serving the call.
     if (!QuorateError.is(error) || error.code === 'OVERLOADED') throw error;
+    const isFromApplication = thrownByApplication.has(error);
+    // A subclass is the application's own error, and cannot be copied.
+    if (isFromApplication && error.constructor !== QuorateError) throw error;
     const caller = new Error(call);
-    const isOwn = thrownByApplication.has(error);
-    const reported = isOwn ? error : copyOf(error);
-    const readOrigin = isOwn ? saveStack(error) : () => error.stack;
+    const copy = copyOf(error);
+    if (isFromApplication) thrownByApplication.add(Object.assign(copy, error));
+    const keptCount = isFromApplication ? Error.stackTraceLimit - CALLER_FRAME_COUNT : 0;
     // Formatting a stack takes several times as long as capturing it. If 100,000 calls failed at once, that
     // would delay the renewal of leases.
     let stack: string | undefined;
-    throw Object.defineProperty(reported, 'stack', {
+    throw Object.defineProperty(copy, 'stack', {
       configurable: true,
-      get: () =>
-        (stack ??= joinStacks(readOrigin() ?? '', call, caller.stack ?? '', isOwn ? 'keep' : 'replace')),
+      get: () => (stack ??= joinStacks(error.stack ?? '', keptCount, call, caller.stack ?? '')),
       set: (value: string) => {
         stack = value;
       },
@@ -98,23 +102,17 @@ function copyOf({ code, message, outcome, details, cause }: QuorateError): Quora
   return withoutStackTrace(() => new QuorateError(code, message, { outcome, details, cause }));
 }
 
-/** Returns a function that gives the present stack of `error`, even after the property has been replaced. */
-function saveStack(error: Error): () => string | undefined {
-  const property = Object.getOwnPropertyDescriptor(error, 'stack');
-  return () => property?.get?.call(error) ?? property?.value;
-}
-
 /**
- * Returns the message of `origin`, followed by the call and the functions that await it. If none does, the
- * frames of `origin` stay, because for an invalid argument they show where the call was made.
+ * Returns the message and the first `keptCount` frames of `origin`, followed by the call and the functions
+ * that await it. If none does, all frames stay, because for an invalid argument they show where the call was
+ * made.
  */
-function joinStacks(origin: string, call: string, caller: string, originFrames: 'keep' | 'replace'): string {
+function joinStacks(origin: string, keptCount: number, call: string, caller: string): string {
   // The first frame is the handler that has captured the stack.
   const awaiting = framesOf(caller)
     .slice(1)
     .filter((frame) => !RUNTIME_FRAME.test(frame));
   const own = framesOf(origin).filter((frame) => !awaiting.includes(frame));
-  const keptCount = originFrames === 'keep' ? Error.stackTraceLimit - CALLER_FRAME_COUNT : 0;
   const kept = awaiting.length === 0 ? own : own.slice(0, keptCount);
   return [origin.split(FRAME, 1)[0], ...kept, `${FRAME}async ${call} (<anonymous>)`, ...awaiting].join('');
 }

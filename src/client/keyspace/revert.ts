@@ -2,7 +2,7 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import type { Key } from '../arguments/keys.ts';
+import { type Key, keyText } from '../arguments/keys.ts';
 import type { CallOptions, FenceOptions, PutOptions, ReadOptions } from '../arguments/options.ts';
 import type { HistoryOptions, KeyHistory } from './history.ts';
 
@@ -48,8 +48,10 @@ export async function revert(
   const now = await keys.getWithMetadata(key, limits());
   const ifRevision = now.entry?.modRevision ?? 0;
   if (expected !== undefined && expected !== ifRevision) {
-    const state = ifRevision === 0 ? 'it does not exist' : `it was last written at revision ${ifRevision}`;
-    throw new QuorateError('CONFLICT', `the key has changed: ${state}`, { outcome: 'not-applied' });
+    const state = ifRevision === 0 ? 'does not exist' : `exists with revision ${ifRevision}`;
+    const name = JSON.stringify(typeof key === 'string' ? key : keyText(key));
+    const message = `condition failed: the key ${name} must have revision ${expected}, but it ${state}`;
+    throw new QuorateError('CONFLICT', message, { details: { currentRevision: ifRevision } });
   }
   const terms = { ...limits(), ...('fence' in options && { fence: options.fence }), ifRevision };
   if (earlier === undefined) {

@@ -4,7 +4,6 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import { fromApplication } from '../arguments/caller-stack.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { resolvePayload, type WriteId } from '../engine/rules/request-payload.ts';
@@ -67,7 +66,7 @@ export function parseWriteId(operation: unknown): WriteId {
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
   // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked
   // up.
-  if (QuorateError.is(operation) && isSessionGone(operation)) throw fromApplication(operation);
+  if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
   const message = 'resolve() requires an error with details.operation';
   throw invalidArgumentError(message);
 }

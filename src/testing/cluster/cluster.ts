@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
+import { withCallerStack } from '../../client/arguments/caller-stack.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions, isIterationCall } from '../../wire/extra-arguments.ts';
 import type { Backend, Member, NodeState, Reachability } from './backend.ts';
@@ -100,7 +101,7 @@ export class Cluster<M extends Member> {
       return call();
     });
     this.#lastCall = result.catch(() => {});
-    return result;
+    return withCallerStack('TestCluster', result);
   }
 
   #throwIfUnusable(): void {

@@ -60,7 +60,7 @@ test('every asynchronous call shows its caller when it rejects an option', async
   await using cluster = await startTestCluster({ nodes: 1 });
   await using db = await connect(cluster.url);
   const calls = callsOf(await openSdkSubjects(db))
-    .map(({ name, call }) => ({ name, call: () => call({ misspelled: true }) }))
+    .map(({ name, call }) => ({ name, call: () => call({ timeoutMs: -1 }) }))
     // `watch.started` ignores arguments.
     .filter(({ name, call }) => name !== 'watch.started' && isAsynchronous(call));
   expect(calls.map(({ name }) => name)).toEqual(expect.arrayContaining(['db.put', 'db.scan', 'tx.get']));
@@ -137,21 +137,39 @@ test('calls that fail for the same reason each get their own error', async () =>
   expect(second).not.toContain('checkout');
 });
 
-test('an error from the function of transact or withLock stays the same object, and shows both places', async () => {
+test('an error from the function of transact or withLock shows both places, and may be shared', async () => {
   await using cluster = await startTestCluster({ nodes: 1 });
   await using db = await connect(cluster.url);
-  let thrown: unknown;
-  async function reserve(): Promise<void> {
-    try {
-      await db.outsideTransaction(() => db.put('k', '1', { ifPresent: true }));
-    } catch (error) {
-      thrown = error;
-      throw error;
-    }
+  async function reserve(): Promise<unknown> {
+    return await db.put('k', '1', { ifPresent: true });
   }
-  const error = await errorOf(() => db.withLock('l', () => db.transact(reserve)));
-  expect(error).toBe(thrown);
+  const shared = await reserve().catch((error: Error) => Object.freeze(Object.assign(error, { order: 7 })));
+  const fail = (): Promise<never> => Promise.reject(shared);
+  const error = await errorOf(() => db.withLock('l', () => db.transact(fail)));
+  expect(error).toMatchObject({ code: 'CONFLICT', order: 7 });
   expect(framesOf(error)).toMatch(/reserve.*checkout/u);
+  expect(inspect(shared)).not.toContain('checkout');
+});
+
+test("transact rejects with the application's own errors unchanged", async () => {
+  class OutOfStock extends QuorateError {}
+  await using db = await connect(NOWHERE, { lazy: true });
+  for (const own of [new RangeError('no stock'), new OutOfStock('CONFLICT', 'no stock')]) {
+    await expect(db.transact(() => Promise.reject(own))).rejects.toBe(own);
+  }
+});
+
+test('the error of a test cluster shows its caller', async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  await cluster.kill('n1');
+  expect(framesOf(await errorOf(() => cluster.leader()))).toContain('checkout');
+});
+
+test("a cache's iterator stays native, because patching it would slow down the whole process", async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  await using db = await connect(cluster.url);
+  const cache = await db.cache({ prefix: 'k' });
+  expect(Object.hasOwn(cache[Symbol.iterator](), 'next')).toBe(false);
 });
 
 test('an invalid call that nothing awaits shows where it was made', async () => {
@@ -182,12 +200,14 @@ test('a failed condition names the key and the condition', async () => {
       () => db.put('a', '2', { ifAbsent: true }),
       () => db.namespace('app/').put('b', '2', { ifPresent: true }),
       () => db.delete('a', { ifRevision: 7 }),
+      () => db.revert('a', 2, { ifRevision: 7 }),
       () => db.txn({ do: [{ get: 'b' }, { put: 'a', value: '2', ifVersion: 3 }] }),
     ].map(async (call) => (await errorOf(call))?.message),
   );
   expect(messages).toEqual([
     'condition failed: the key "a" must be absent, but it exists with revision 2',
     'condition failed: the key "app/b" must be present, but it does not exist',
+    'condition failed: the key "a" must have revision 7, but it exists with revision 2',
     'condition failed: the key "a" must have revision 7, but it exists with revision 2',
     'do[1]: condition failed: the key "a" must have version 3, but it exists with revision 2 and version 1',
   ]);

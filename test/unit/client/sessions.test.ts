@@ -107,7 +107,7 @@ test('resolve rethrows a SESSION_NOT_OWNED error that it is given', async () => 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const doubtful = errorFromFailure({ code: 'SESSION_NOT_OWNED', owner: 'user:before' });
-  expect(await failureOf(db.resolve(doubtful))).toBe(doubtful);
+  expect(await failureOf(db.resolve(doubtful))).toStrictEqual(doubtful);
 });
 
 test('keys that are put with a lease are listed with that lease, and deleted when it is revoked', async () => {

@@ -97,5 +97,5 @@ test('resigning in a finally block does not hide the failure of one-time work', 
       await leadership.resign();
     }
   });
-  await expect(leading).rejects.toBe(failure);
+  await expect(leading).rejects.toStrictEqual(failure);
 });
