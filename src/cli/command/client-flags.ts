@@ -130,7 +130,7 @@ export async function withClient(
     // to any key.
     await db.txn({ do: [] });
     const input = await readValueFromStdin(io, signal);
-    rejectEmptyInput(input);
+    rejectEmptyInput(input, command);
     return input;
   };
   const close = (): void => void db.close();
@@ -147,14 +147,14 @@ export async function withClient(
   }
 }
 
+const WHITESPACE = Buffer.from(' \t\r\n');
+
 /** Rejects the output of a command that has failed, and that of `echo "$UNSET"`. */
-function rejectEmptyInput(input: Uint8Array): void {
-  if (input.length > 2 || !/^(?:\r?\n)?$/u.test(Buffer.from(input).toString())) return;
-  const message = `standard input is ${input.length === 0 ? 'empty' : 'only a line break'}`;
-  throw invalidArgumentError(
-    message,
-    "check the command that produces it; to write an empty value, use put KEY ''",
-  );
+function rejectEmptyInput(input: Uint8Array, command: Command): void {
+  if (!input.every((byte) => WHITESPACE.includes(byte))) return;
+  const message = `standard input is ${input.length === 0 ? 'empty' : 'only whitespace'}`;
+  const alternative = command.name() === 'put' ? "; to write an empty value, use put KEY ''" : '';
+  throw invalidArgumentError(message, `check the command that produces it${alternative}`);
 }
 
 /**

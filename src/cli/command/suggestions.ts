@@ -1,8 +1,9 @@
 /** Finds what the user may have meant by an unknown command or option. */
 
 /**
- * The words of etcdctl and redis-cli for our commands. A command is suggested only within a group that has
- * it, so `rm` suggests `delete` at the top level, and `remove` after `member`.
+ * Other words for our commands, mostly from etcdctl and redis-cli. A command is suggested only within a group
+ * that has it, so `rm` suggests `delete` at the top level, and `remove` after `member`. `decr` and `setnx` are
+ * absent, because `increment` and `put` would do something else with the same arguments.
  */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   '--version': ['version'],
@@ -11,11 +12,13 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   delete: ['remove', 'rm', 'unlink'],
   doctor: ['alarm'],
   get: ['exists', 'mget', 'ttl'],
-  increment: ['decr', 'decrby', 'incrby'],
-  put: ['setex', 'setnx'],
+  increment: ['incrby'],
+  kill: ['stop'],
   remove: ['del', 'delete', 'rm'],
+  restart: ['start'],
   scan: ['dbsize', 'keys', 'list'],
   show: ['timetolive'],
+  snapshot: ['backup', 'restore'],
   status: ['endpoint', 'info', 'ping'],
   touch: ['expire', 'pexpire'],
   transfer: ['failover', 'move-leader'],
@@ -30,6 +33,7 @@ const MIN_GUESS_LENGTH = 3;
 /** Returns the `names` that `typed` is a synonym of, or else the beginning of, or else one typo away from. */
 export function suggestNames(typed: string, names: readonly string[]): readonly string[] {
   const word = typed.toLowerCase();
+  if (names.includes(word)) return [word];
   const synonyms = names.filter((name) => SYNONYMS[name]?.includes(word) === true);
   if (synonyms.length > 0 || word.replace(/^--/u, '').length < MIN_GUESS_LENGTH) return synonyms;
   const completions = names.filter((name) => name.startsWith(word));

@@ -38,6 +38,9 @@ export async function setContext(
   const accessToken = await readSecret(io, '--access-token', given.accessToken);
   const urlUser = accessToken === undefined ? credentialsFromUrl(given.endpoints ?? '') : undefined;
   const user = await readSecret(io, '--user', given.user ?? urlUser);
+  if (user !== undefined && /^:|^[^:]*:$/u.test(user)) {
+    throw invalidArgumentError('the user name or password is empty', 'check for an unset shell variable');
+  }
   const { current, contexts } = readContexts(io.env);
   const old = contexts.get(name);
   const url = given.endpoints ?? old?.endpoints;

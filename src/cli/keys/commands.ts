@@ -27,7 +27,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .summary('Write a key')
     .description(
       'Write a key. If VALUE is -, the value is read from standard input, byte for byte. Input that is empty or ' +
-        "only a line break is rejected; to write an empty value, pass '' as VALUE.",
+        "only whitespace is rejected; to write an empty value, pass '' as VALUE.",
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .addArgument(

@@ -139,7 +139,7 @@ async function quorate(store: StoreNode, words: readonly string[], input = '', e
 test.each([
   ['put k', 'the remaining lines of a loop\n', "missing required argument 'VALUE'"],
   ['put k -', '', 'standard input is empty'],
-  ['put k -', '\n', 'standard input is only a line break'],
+  ['put k -', ' \n', 'standard input is only whitespace'],
   [
     'put k v --access-token --if-absent',
     '',
@@ -159,6 +159,7 @@ test.each([
   ['access apply -', '# generated\n\n', 'standard input is empty or has only comments'],
   ['lock -- env true', '', 'NAME is missing before --'],
   ['lock --label job -- env true', '', 'NAME is missing before --'],
+  ['context set prod --user ann:', '', 'the user name or password is empty'],
   ['lease revoke', '', 'specify either ID or --principal'],
   ['fence remove', '', 'specify either PREFIX or --principal'],
   ['session close', '', 'specify either ID or --principal'],
