@@ -5,7 +5,7 @@ import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
@@ -33,7 +33,7 @@ import type {
   SocketEvents,
 } from './requests/platform.ts';
 import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts';
-import { checkCertificates, readCertificates } from './tls-certificates.ts';
+import { parseCertificates, readCertificates } from './tls-certificates.ts';
 import { trace } from './tracing.ts';
 import { transactScope } from './transact-scope.ts';
 
@@ -98,7 +98,7 @@ async function connectInNode(
   // Check the certificates now, so that a mistake in them is not reported as an unreachable cluster.
   checkOptionNames('connect', options);
   const tls = checkTls(options.tls);
-  if (tls !== null) checkCertificates(tls);
+  if (tls !== null) parseCertificates(tls);
   return await connectWithPlatform(node, url, options);
 }
 
@@ -265,8 +265,7 @@ function loadCertificates(client: ClientCredentials, tls: string | TlsOptions): 
   const { ca, cert, key } = readCertificates(tls);
   const known = parsedCertificates.get(client);
   if (known !== undefined && known.ca === ca && known.cert === cert && known.key === key) return known;
-  checkCertificates(tls);
-  const parsed = { ca, cert, key, secureContext: createSecureContext({ ca, cert, key }) };
+  const parsed = { ca, cert, key, secureContext: parseCertificates(tls) };
   parsedCertificates.set(client, parsed);
   return parsed;
 }

@@ -5,16 +5,18 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { createSecureContext, type SecureContext } from 'node:tls';
 
 import { isBytes } from '../wire/bytes/is-bytes.ts';
-import { decodePemFile } from '../wire/bytes/text-file.ts';
+import { lenientDecoder } from '../wire/bytes/text-coders.ts';
+import { decodePemFile, isPemText } from '../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
 import { errorCodeOf, messageOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
 
-/** Matches the start of PEM text, as it is or encoded in base64. */
-const PEM_START = /-----BEGIN|^LS0tLS1CRUdJTi/u;
+/** Matches a line of a key, whatever has become of its header. */
+const BASE64_LINE = /[A-Za-z\d+/]{64}/u;
 
 /** Explains why text cannot be parsed. The first row that matches applies. */
 const MISTAKES = [
@@ -40,20 +42,31 @@ const MISTAKES = [
 
 /** Returns the current certificates. Throws INVALID_ARGUMENT if `tls` is a directory that has none. */
 export function readCertificates(tls: string | TlsOptions): TlsOptions {
-  return typeof tls === 'string' ? readTlsDirectory(tls) : { ca: tls.ca, cert: tls.cert, key: tls.key };
+  if (typeof tls === 'string') return readTlsDirectory(tls);
+  return { ca: tls.ca ?? undefined, cert: tls.cert ?? undefined, key: tls.key ?? undefined };
 }
 
 /**
- * Throws INVALID_ARGUMENT, with the option or file and the likely mistake, unless the certificates can be
- * used. Node.js would ignore an invalid CA or a key without a certificate, and fail only in the handshake.
+ * Returns the certificates in parsed form. Throws INVALID_ARGUMENT, with the option or file and the likely
+ * mistake, unless they can be used. Node.js would ignore an invalid CA or a key without a certificate, and
+ * fail only in the handshake.
  */
-export function checkCertificates(tls: string | TlsOptions): void {
+export function parseCertificates(tls: string | TlsOptions): SecureContext {
   const { ca, cert, key } = readCertificates(tls);
   const nameOf = (field: keyof TlsOptions): string =>
     typeof tls === 'string' ? path.join(tls, TLS_FILES[field]) : `tls.${field}`;
   // Node.js also accepts a list of CAs.
   for (const each of ca === undefined ? [] : [ca].flat()) parseCertificate(nameOf('ca'), each);
-  if (cert === undefined && key === undefined) return;
+  if (cert !== undefined || key !== undefined) checkKeyPair({ cert, key }, nameOf);
+  try {
+    return createSecureContext({ ca, cert, key });
+  } catch (error) {
+    const hint = 'check that each certificate in the chain is complete, and that the key is strong enough';
+    throw invalidArgumentError(`${nameOf('cert')} cannot be used: ${messageOf(error)}`, hint);
+  }
+}
+
+function checkKeyPair({ cert, key }: TlsOptions, nameOf: (field: keyof TlsOptions) => string): void {
   if (cert === undefined || key === undefined) {
     const missing = nameOf(cert === undefined ? 'cert' : 'key');
     throw invalidArgumentError(`${missing} is missing`, 'a client certificate requires both cert and key');
@@ -73,7 +86,7 @@ function parsePem<T>(name: string, kind: string, value: unknown, parse: (text: s
   if (typeof value !== 'string' && !isBytes(value)) {
     throw invalidArgumentError(`${name} must be a string with a ${kind} in PEM format`);
   }
-  const text = typeof value === 'string' ? value : decodePemFile(value);
+  const text = typeof value === 'string' ? value : lenientDecoder.decode(value);
   try {
     return parse(text);
   } catch {
@@ -87,17 +100,17 @@ function parsePem<T>(name: string, kind: string, value: unknown, parse: (text: s
 
 /** The client certificate and key may both be absent, because a client with an access token needs neither. */
 function readTlsDirectory(dir: string): TlsOptions {
-  if (dir === '' || PEM_START.test(dir)) {
-    const message = `tls must be the path of a directory, not ${dir === '' ? 'an empty string' : 'PEM text'}`;
+  if (dir === '') throw invalidArgumentError('tls must be the path of a directory, not an empty string');
+  const exists = existsSync(dir);
+  if (!exists && (isPemText(dir) || BASE64_LINE.test(dir))) {
+    const message = 'tls is not an existing directory, and looks like a certificate or key';
     throw invalidArgumentError(message, 'in the SDK, pass PEM text as tls: { ca, cert, key }');
   }
   const ca = readOptionalFile(dir, TLS_FILES.ca);
   const cert = readOptionalFile(dir, TLS_FILES.cert);
   const key = readOptionalFile(dir, TLS_FILES.key);
   if (ca !== undefined && (cert === undefined) === (key === undefined)) return { ca, cert, key };
-  const message = existsSync(dir)
-    ? `${dir} contains no TLS certificates`
-    : `certificate directory not found: ${dir}`;
+  const message = exists ? `${dir} contains no TLS certificates` : `certificate directory not found: ${dir}`;
   const hint = `it must contain ${TLS_FILES.ca}, and both or neither of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
   throw invalidArgumentError(message, hint);
 }
@@ -107,7 +120,7 @@ function readOptionalFile(dir: string, name: string): string | undefined {
     return decodePemFile(readFileSync(path.join(dir, name)));
   } catch (cause) {
     if (errorCodeOf(cause) === 'ENOENT') return undefined;
-    const why = messageOf(cause);
+    const why = errorCodeOf(cause) === 'ENOTDIR' ? `${dir} is a file; pass its directory` : messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `failed to read TLS certificates: ${why}`, { cause });
   }
 }

@@ -5,6 +5,7 @@
 import { Command, type CommanderError, type ErrorOptions, type ParseOptionsResult } from 'commander';
 
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
+import { isPemText } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { findCommand } from './command-words.ts';
@@ -62,10 +63,20 @@ function didYouMean(names: readonly string[]): string | null {
   return names.length === 0 ? null : `Did you mean ${names.join(' or ')}?`;
 }
 
+/** Rejects a flag that has a key in place of its path, before anything can print or store that path. */
+function rejectPemText(command: Command): void {
+  for (const option of command.options) {
+    const value: unknown = command.getOptionValue(option.attributeName());
+    if (typeof value !== 'string' || !isPemText(value)) continue;
+    throw invalidArgumentError(`${option.long} does not accept PEM text`, 'pass a path instead');
+  }
+}
+
 /** Creates a program without commands. Those that are added to it inherit its checks and configuration. */
 export function createRootCommand(name: string, io: Io): Command {
   const program = new CheckedCommand(name)
     .hook('preAction', (_program, command) => rejectEmptyValues(command))
+    .hook('preAction', (_program, command) => rejectPemText(command))
     .showSuggestionAfterError(false);
   configureCommander(program, io);
   return program;

@@ -43,8 +43,8 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
   if (resolved.tls !== undefined) {
-    const { checkCertificates } = await import('../../client/tls-certificates.ts');
-    checkCertificates(resolved.tls);
+    const { parseCertificates } = await import('../../client/tls-certificates.ts');
+    parseCertificates(resolved.tls);
   }
   // The commands that `doctor` prints repeat the flags whose source is `cli`.
   for (const field of CONNECTION_FIELDS) {

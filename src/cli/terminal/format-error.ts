@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 
 import { QuorateError } from '../../wire/errors.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
+import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { escapeKeepingNewlines, toPrintableJson } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 
@@ -40,9 +41,16 @@ function redactPasswords(message: string): string {
  */
 function hintOf(error: QuorateError, clusterFlags: string): string | undefined {
   const { operation, hint } = error.details;
-  if (operation === undefined) return serverCertificateHint(error) ?? hint ?? HINTS[error.code];
+  if (operation === undefined) return serverCertificateHint(error) ?? hint ?? defaultHintOf(error);
   const command = `quorate resolve ${operation}${clusterFlags}`;
   return `within a minute, run ${command} to check whether the write took effect and cancel it otherwise`;
+}
+
+function defaultHintOf({ code, message }: QuorateError): string | undefined {
+  if (code !== 'PROTOCOL_MISMATCH') return HINTS[code];
+  if (message.includes(TLS_REQUIRED)) return 'set --tls DIR or QUORATE_TLS to a directory from quorate certs';
+  if (!message.includes(TLS_UNSUPPORTED)) return undefined;
+  return 'omit --tls, quorates:// and --access-token; tokens are sent only over TLS';
 }
 
 /** Returns a hint if this client rejected the server's certificate, which no login can fix. */
@@ -86,6 +94,10 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 export function withCliUnavailableHint(thrown: unknown): unknown {
   if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE' || isProxyError(thrown)) return thrown;
   const { cause } = thrown;
+  // The node that has rejected this client says more than the addresses that are down.
+  const isRejected = QuorateError.is(cause) && ['UNAUTHENTICATED', 'PROTOCOL_MISMATCH'].includes(cause.code);
+  const rejectionHint = isRejected ? defaultHintOf(cause) : undefined;
+  if (rejectionHint !== undefined) return withHint(thrown, rejectionHint);
   const runs = QuorateError.is(cause) && ['NO_QUORUM', 'NOT_BOOTSTRAPPED', 'REPAIRING'].includes(cause.code);
   return withHint(
     thrown,

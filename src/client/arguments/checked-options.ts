@@ -280,6 +280,10 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
 export function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
+  // A URL has no fields of its own, so it would pass as empty options.
+  if (typeof tls !== 'object' || tls === null || 'href' in tls) {
+    throw invalidArgumentError('tls must be the path of a directory as a string, or { ca, cert, key }');
+  }
   checkOptionNames('tls', tls);
   return tls;
 }

@@ -4,7 +4,7 @@
  */
 import { inspect } from 'node:util';
 
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { isPemText, trimFileValue } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
 import {
@@ -67,7 +67,7 @@ export interface EffectiveSetting {
 const VARIABLES = SETTING_KEYS.map(toEnvName);
 const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
-/** The settings from all sources, by key. The constructor throws for unknown keys. */
+/** The settings from all sources, by key. The constructor throws for unknown keys, and for PEM text. */
 export class UserSettings {
   readonly #given = new Map<string, GivenValue>();
   readonly #options: SettingsOptions | undefined;
@@ -83,6 +83,11 @@ export class UserSettings {
         throw unknownSettingError(toFlagName(key), closestSpelling(key, SETTING_KEYS), toFlagName);
       }
       this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
+    }
+    for (const [key, { raw, source }] of this.#given) {
+      if (typeof raw !== 'string' || !isPemText(raw)) continue;
+      const message = `${key} (from ${source.name}) does not accept PEM text`;
+      throw errorWithHint('CONFIG_INVALID', message, 'pass a path instead');
     }
   }
 

@@ -55,6 +55,6 @@ export function missingTlsError({ id, peers }: Pick<NodeSettings, 'id' | 'peers'
   const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
   const hint =
     "start it with --tls DIR and a certificate from the cluster's CA. With --insecure instead, only " +
-    `clients that already have a password or token can log in.\n${newCertificatesHint(id, members)}`;
+    `clients that already have a password can log in.\n${newCertificatesHint(id, members)}`;
   return errorWithHint('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', hint);
 }

@@ -8,7 +8,9 @@ export function bindError(address: Endpoint, cause: Error): QuorateError {
     case 'EADDRINUSE':
       return new QuorateError('ADDRESS_IN_USE', `address ${where} is already in use`, {
         cause,
-        details: { hint: 'stop the process using it, or choose another port' },
+        details: {
+          hint: 'stop the process using it, or choose another port; nodes on one host each need their own --client and --peer address',
+        },
       });
     case 'EACCES':
       return new QuorateError('CONFIG_INVALID', `permission denied to listen on ${where}`, {

@@ -45,3 +45,11 @@ export function decodePemFile(bytes: Uint8Array): string {
 export function trimFileValue(text: string): string {
   return text.replaceAll(/^\uFEFF|[\r\n]+$/gu, '');
 }
+
+/**
+ * Whether `text` is the contents of a PEM file, as they are or in base64. Such text is sometimes given in
+ * place of a path. It may be a private key, so no error may quote it.
+ */
+export function isPemText(text: string): boolean {
+  return /-----BEGIN|LS0tLS1CRUdJTi/u.test(text);
+}

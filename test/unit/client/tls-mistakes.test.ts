@@ -37,7 +37,11 @@ test.for<[string, TlsOptions | string]>([
   ['tls.key does not match the certificate in tls.cert', { ca, cert, key: otherKey }],
   ['tls.cert contains no valid certificate', { ca, cert: key, key: cert }],
   ['tls.key contains no valid private key', { ca, cert, key: key.slice(0, 100) }],
-  ['not PEM text', key],
+  ['tls.cert cannot be used', { ca, cert: cert + ca.slice(0, 200), key }],
+  ['looks like a certificate or key', key],
+  ['looks like a certificate or key', key.split('\n')[1] ?? ''],
+  ['is a file; pass its directory', path.join(base, 'ca.crt')],
+  ['as a string', Object(new URL('file:///certs'))],
   ['not an empty string', ''],
 ])('connect reports: %s', async ([message, tls]) => {
   const error: unknown = await connect(NOWHERE, { tls, lazy: true }).catch((thrown: unknown) => thrown);
@@ -72,3 +76,14 @@ test.for(['get a', 'status', 'doctor', 'member list'])(
     expect(io.captured.err()).toContain(`[INVALID_ARGUMENT]: ${dir}/tls.key does not match the certificate`);
   },
 );
+
+test.for<[string[], Record<string, string>]>([
+  [['context', 'set', 'prod', '--endpoints', NOWHERE, '--tls', key], {}],
+  [['import', 'etcd', '--from', 'https://127.0.0.1:1', '--from-key', key], {}],
+  [['config', 'print', '--standalone'], { QUORATE_TLS: key }],
+])('a key in place of a path is rejected and not printed (%#)', async ([words, env]) => {
+  const io = fakeIo({ env: { HOME: base, ...env } });
+  expect(await runCli(words, io)).toBe(2);
+  expect(io.captured.err()).toContain('does not accept PEM text');
+  expect(io.captured.err() + io.captured.out()).not.toContain(key.split('\n')[1]);
+});

@@ -231,7 +231,9 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
     tried.map(({ address, failure }) => [address, failure?.message ?? 'no response yet']),
   );
   const message = `no endpoint could be reached (${attempts})`;
-  const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
+  const failures = tried.flatMap(({ failure }) => failure ?? []);
+  const rejection = tried.find(({ seed, failure }) => seed && isPermanentRejection(failure))?.failure;
+  const cause = rejection ?? failures[0];
   // If every address in the URL has rejected permanently, report the rejection's code instead of UNAVAILABLE.
   // Discovered addresses do not count, because they may belong to a former cluster and never respond again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
@@ -240,11 +242,14 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
   return new QuorateError('UNAVAILABLE', message, { cause, details: unreachableDetails(cause) });
 }
 
-/** Advises checking the nodes, unless a proxy or this client's own certificates have caused the failure. */
+/** Advises checking the nodes, unless a proxy or this client's own settings have caused the failure. */
 function unreachableDetails(failure: QuorateError | undefined): ErrorDetails {
   if (isProxyError(failure)) return failure.details;
   const local = failure?.cause;
   if (QuorateError.is(local) && local.code === 'INVALID_ARGUMENT') return local.details;
+  if (failure?.code === 'UNAUTHENTICATED' || failure?.code === 'PROTOCOL_MISMATCH') {
+    return { hint: 'a node is running, but rejects this client; check the TLS options and the credentials' };
+  }
   return { hint: 'check that the nodes are running and the client addresses are correct' };
 }
 
