@@ -85,14 +85,19 @@ test.each([
   ['an ES module', 'uncaught.mjs', "import { connect } from 'quorate-kv-client';"],
   ['CommonJS', 'uncaught.cjs', "const { connect } = require('quorate-kv-client');"],
 ])('an uncaught error in %s prints readable source and stack', async (_, file, load) => {
-  await installed.write(
-    file,
-    `${load}\nconnect('quorate://127.0.0.1:1', { lazy: true }).then((db) => db.put('a', 'b', { ttlMs: -1 }));`,
-  );
-  const { status, stderr } = spawnSync(process.execPath, [file], { cwd: installed.dir, encoding: 'utf8' });
-  expect(status).toBe(1);
-  const [, source] = stderr.split('\n');
+  async function crashWith(call: string): Promise<string> {
+    await installed.write(
+      file,
+      `${load}\nconnect('quorate://127.0.0.1:1', { lazy: true }).then((db) => ${call});`,
+    );
+    const { status, stderr } = spawnSync(process.execPath, [file], { cwd: installed.dir, encoding: 'utf8' });
+    expect(status).toBe(1);
+    return stderr;
+  }
+  // Node.js quotes our source only for a synchronous error, because a rejected call reports a copy.
+  const [, source] = (await crashWith('db.withTimeout(-1)')).split('\n');
   expect(source).toMatch(/^ +return .*(?:new QuorateError|errorWithHint)\(.*\bmessage\b.*;$/u);
+  const stderr = await crashWith("db.put('a', 'b', { ttlMs: -1 })");
   expect(stderr).toMatch(/^QuorateError: ttlMs must be/mu);
   expect(stderr).toMatch(/at checkKeyTtl .*at toPutFields .*at Db\.put /su);
 });

@@ -55,7 +55,7 @@ test('Ctrl-C terminates a put that waits for its value, and nothing is written',
     const args = ['--id', 'n1', '--data', dir, '--cluster', 'c', '--peers', `n1=${peer}`];
     await using node = new RunningCommand(['start', ...args, '--client', client]);
     await initWhile({ client }, node.waitForStdout(/"event":"ready"/));
-    await using command = new RunningCommand(['put', 'k', '--endpoints', `quorate://${client}`]);
+    await using command = new RunningCommand(['put', 'k', '-', '--endpoints', `quorate://${client}`]);
     await command.writeInput(new Uint8Array(MORE_THAN_A_PIPE_HOLDS));
     command.signal('SIGINT');
     expect(await command.ended).toMatchObject({ code: 130, out: '' });

@@ -75,7 +75,7 @@ const CHANGING: Readonly<Record<string, Case>> = {
   delete: { given: ['put a 1'], args: 'a', prints: /^1\n/u },
   increment: { args: 'a', prints: /^1\n/u },
   touch: { given: ['put a 1'], args: 'a 1h' },
-  revert: { given: ['put a 1', 'put a 2'], args: 'a' },
+  revert: { given: ['put a 1', 'put a 2'], args: 'a --previous' },
   txn: { args: '-', input: '{"do":[{"put":"a","value":"1"}]}' },
   compact: { given: ['put a 1', 'put a 2'], args: '$' },
   resolve: { args: putWithoutResponse },
