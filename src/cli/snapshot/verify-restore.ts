@@ -130,14 +130,17 @@ export async function restoreSnapshot(
     `Restored the data of revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}) under a higher revision. Later writes are not included.\n`,
   );
   io.stderr.write(describeAge(made, flags));
+  // Printed last, as part of the closing advice: restore.sh, which has the original certificates, omits that.
+  const withoutCertificates = made.access.usesTls ? `${newCertificatesHint(ids[0] ?? '', members)}\n` : '';
   if (data !== undefined) {
     const lost = await findOldFiles(data);
-    if (lost === undefined) io.stderr.write(describeRestoredAccess(made, ids, members));
+    if (lost === undefined) io.stderr.write(describeRestoredAccess(made));
     else io.stderr.write(`The old files are in ${data}/${lost}; delete them after checking the data.\n`);
     io.stderr.write('Start the node, and restart its clients.\n');
+    if (lost === undefined) io.stderr.write(withoutCertificates);
     return;
   }
-  io.stderr.write(describeRestoredAccess(made, ids, members));
+  io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
     `Copy each directory to its host, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
@@ -147,6 +150,7 @@ export async function restoreSnapshot(
   } else {
     io.stderr.write('Do not repeat the restore on the other hosts: each run creates a different cluster.\n');
   }
+  io.stderr.write(withoutCertificates);
 }
 
 function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: RestoreFlags): string {
@@ -163,17 +167,13 @@ function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: Res
   );
 }
 
-function describeRestoredAccess(
-  { access }: NewCluster,
-  [id = '']: readonly string[],
-  members: string,
-): string {
+function describeRestoredAccess({ access }: NewCluster): string {
   const { users, tokens, revokedSerials, usesTls } = access;
   if (!usesTls && users.size === 0 && revokedSerials.size === 0) return '';
   return (
     `Access rules were restored from the backup (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
     'Certificates, tokens and passwords that were revoked or changed after the backup was taken are valid again: reapply those changes with quorate access.\n' +
-    (usesTls ? `The cluster used TLS, so its nodes need --tls. ${newCertificatesHint(id, members)}\n` : '')
+    (usesTls ? 'The cluster used TLS, so its nodes need --tls.\n' : '')
   );
 }
 
