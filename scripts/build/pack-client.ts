@@ -64,7 +64,7 @@ async function writeCode() {
     entryPoints: ENTRIES.map((entry) => `dist/client/${entry}.js`),
     outdir: path.join(dir, 'dist/client'),
     bundle: true,
-    // The bundler renames a class that refers to itself, which would print an error as `_QuorateError`.
+    // The bundler numbers functions and classes that have the same name.
     keepNames: true,
     splitting: true,
     format: 'esm',
@@ -74,8 +74,10 @@ async function writeCode() {
   await write('dist/licenses.txt', await licensesOf(inputs));
   // esbuild splits only ES modules, so each of them is converted to CommonJS.
   for (const file of files) {
+    const bundled = withOriginalClassNames(await readFile(file, 'utf8'));
+    await writeFile(file, bundled);
     // The declarations and the ES modules already have the doc comments. The second pass restores the layout.
-    const withoutComments = await transform(await readFile(file, 'utf8'), { minifyWhitespace: true });
+    const withoutComments = await transform(bundled, { minifyWhitespace: true });
     const { code } = await transform(withoutComments.code, {
       target: TARGET,
       format: 'cjs',
@@ -84,6 +86,18 @@ async function writeCode() {
     const requiring = code.replaceAll(/(require\(\s*"\.[^"]+)\.js"/gu, '$1.cjs"');
     await writeFile(file.replace(/js$/u, 'cjs'), requiring);
   }
+}
+
+/**
+ * The bundler writes a class that refers to itself as `var Db = class _Db`. Stack traces show the inner name,
+ * even with `keepNames`, so this restores the declaration `class Db`.
+ */
+function withOriginalClassNames(code: string): string {
+  const expression = /^var (\w+) = class _\1\b/gmu;
+  const renamed = new Set([...code.matchAll(expression)].map(([, name]) => `_${name}`));
+  return code
+    .replaceAll(expression, 'class $1')
+    .replaceAll(/\b_\w+/gu, (name) => (renamed.has(name) ? name.slice(1) : name));
 }
 
 /** Copies the declarations of the entry points, and those that they refer to. */
