@@ -29,6 +29,13 @@ const MANAGERS = [
 
 let registry: Registry;
 
+/** Splits the guide's block for `pnpm-workspace.yaml` at its comment. */
+async function pnpmSettings(): Promise<{ forQuorate: string; forTestcontainers: string }> {
+  const block = await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn');
+  const [forQuorate = '', forTestcontainers = ''] = block.split('  # Only for testcontainers:');
+  return { forQuorate, forTestcontainers };
+}
+
 /** Runs a script in a directory below the registry's, and returns all its output. */
 async function shell(dir: string, script: string): Promise<string> {
   const log = path.join(registry.dir, 'output.log');
@@ -85,8 +92,7 @@ describe.each(MANAGERS)(
       await mkdir(path.join(registry.dir, name));
       await save('package.json', '{}');
       if (name === 'pnpm') {
-        const settings = await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn');
-        await save('pnpm-workspace.yaml', settings.replace(/ *# Only for testcontainers.*/su, ''));
+        await save('pnpm-workspace.yaml', (await pnpmSettings()).forQuorate);
       } else if (name === 'yarn') {
         await save('.yarnrc.yml', /npmPreapproved[^`]+/u.exec(readText('docs/guide/runtimes.md'))?.[0] ?? '');
       }
@@ -118,7 +124,10 @@ describe.each(MANAGERS)(
 
     test('a clean install with the test libraries succeeds', async () => {
       if (name === 'pnpm') {
-        await save('pnpm-workspace.yaml', await blockOf('docs/guide/runtimes.md', 'pnpm and Yarn'));
+        // pnpm has added entries of its own to the file.
+        const settings = await readFile(path.join(registry.dir, name, 'pnpm-workspace.yaml'), 'utf8');
+        const { forTestcontainers } = await pnpmSettings();
+        await save('pnpm-workspace.yaml', settings.replace('allowBuilds:', `$&${forTestcontainers}`));
       }
       const libraries = 'quorate-kv-client testcontainers vitest vite express-session';
       await shell(name, `${add} ${libraries}; rm -rf node_modules .pnp.*; ${reinstall}`);
