@@ -64,6 +64,7 @@ export const ABANDONED_ERROR = 'the worker stopped or disconnected before finish
 const MAX_DATE_MS = 8.64e15;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
 const JOB_ID = /^(\d{16})-(\d{5})$/u;
+const WORKER_ID = /^\d{20}$/u;
 /**
  * Matches an object of at most 16 scalar fields. Nested or wide JSON takes many times longer to parse per
  * byte.
@@ -146,6 +147,11 @@ export function parseStoredJobId(
 /** Returns the LEASE of keys. */
 export function workerIdOf(lease: bigint): string {
   return String(lease).padStart(20, '0');
+}
+
+/** Returns the lease that a LEASE of keys names; null for any other text. */
+export function parseWorkerId(id: string): bigint | null {
+  return WORKER_ID.test(id) ? BigInt(id) : null;
 }
 
 /** Every field of the result is present, so a changed copy is serialized in the same order. */

@@ -3,8 +3,8 @@
  * expires by itself: `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the
  * attempts of its worker.
  *
- * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to
- * be alive.
+ * Each job that begins to wait wakes one idle worker, and a take claims only the worker's share of the waiting
+ * jobs. kv/queues/load-balancing.ts has both rules.
  */
 import { parseQueueKey, QUEUE_SUFFIX_BYTES } from './queue-records.ts';
 import { type Bytes, keyWeight } from './records.ts';
@@ -21,6 +21,11 @@ export const MAX_BYTES_PER_TAKE: number = 1 << 20;
 export const MAX_CLAIMS = 10_000;
 /** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
 export const WAKE_TIMEOUT_MS = 500;
+/**
+ * The number of workers whose loads a push or take compares. A larger queue is sampled, so that the cost does
+ * not grow with its workers (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing").
+ */
+export const WORKER_SAMPLE_SIZE = 16;
 /**
  * The total `keyWeight` of the `woken/` keys of all queues. Further workers are woken without a timeout. Each
  * expiry can create 128 such keys, even in a full store, so without a limit one request could double the
@@ -77,7 +82,7 @@ export const queuePush = defineWrite({
 
 /**
  * Completes attempts of the worker with this lease, and claims its next jobs in the order of their ids. If
- * the worker wants more jobs than there are, it becomes idle.
+ * the worker wants more jobs than there are, or than its share of them, it becomes idle.
  *
  * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's
  * requests from 1. A copy of the last request changes nothing, and returns the same jobs. Any other number

@@ -11,13 +11,19 @@ import {
   type WorkerState,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
+import {
+  MAX_BYTES_PER_TAKE,
+  MAX_JOBS_PER_TAKE,
+  maxClaimsPerWorker,
+  WORKER_SAMPLE_SIZE,
+} from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
 import type { JobCompletion } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
 import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
+import { shareOf } from '../queues/load-balancing.ts';
 import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
@@ -147,10 +153,9 @@ function* endAndClaim(
     !(request.prefersRegular && queue.has('waiting')) &&
     (hasOneSlot || queue.find('alone', self) !== undefined || queue.needsWorkerForSuspects);
   const isBlocked = maxJobs <= 0 || (takesSuspect && !request.mayRunAlone);
-  const source = takesSuspect
-    ? ({ dir: 'suspect', maxJobs: 1 } as const)
-    : ({ dir: 'waiting', maxJobs } as const);
-  if (!isBlocked) yield* claimJobs(state, queue, batch, { ...source, lease }, ends);
+  const share = takesSuspect ? 1 : yield* findShare(queue, self, claimCount - ends.size, maxJobs);
+  const dir = takesSuspect ? 'suspect' : 'waiting';
+  if (!isBlocked) yield* claimJobs(state, queue, batch, { dir, maxJobs: share ?? maxJobs, lease }, ends);
   if (takesSuspect && !hasOneSlot) queue.create('alone', self, NO_VALUE, { lease });
   else queue.remove('alone', self);
   const claimed = batch.ids.join(' ') || undefined;
@@ -160,15 +165,46 @@ function* endAndClaim(
     endAttempt(queue, id, end, worker);
   }
   const { items, states } = batch;
-  const isIdle = items.length < maxJobs && !takesSuspect && !queue.hasClaimableJobs;
+  // A worker that has its share waits to be woken, or its next request would claim the shares of the others.
+  const hasMoreToClaim = items.length === share ? queue.needsWorkerForSuspects : queue.hasClaimableJobs;
+  const isIdle = items.length < maxJobs && !takesSuspect && !hasMoreToClaim;
   if (isIdle) queue.create('idle', self, NO_VALUE, { lease });
   else queue.remove('idle', self);
   // A worker that takes no job passes its wake-up on.
   if (items.length === 0 && queue.find('woken', self) !== undefined) queue.wakeCount += 1;
   queue.remove('woken', self);
-  yield* queue.wakeWorkers();
+  // If no other worker is on its way, the jobs that this one has left need wake-ups of their own.
+  if (!queue.has('woken')) {
+    queue.wakeCount = Math.max(queue.wakeCount, Math.min(queue.count('waiting'), MAX_JOBS_PER_TAKE));
+  }
+  yield* queue.wakeWorkers(self);
   const { revision } = state;
   return { type: 'queueTake', revision, token: revision, items, states, rejected, isIdle, isBlocked };
+}
+
+/**
+ * Returns how many waiting jobs the worker `self` may claim if it has to leave some to other workers; null if
+ * it may claim as many as it can.
+ */
+function* findShare(
+  queue: StoredQueue,
+  self: string,
+  load: number,
+  room: number,
+): Generator<unknown, number | null> {
+  const waitingJobs = room > 1 ? queue.count('waiting') : 0;
+  const maxJobs = Math.min(room, waitingJobs, MAX_JOBS_PER_TAKE);
+  if (maxJobs <= 1) return null;
+  const sample = [
+    ...(yield* queue.sampleWorkers('idle', WORKER_SAMPLE_SIZE)),
+    ...(yield* queue.sampleWorkers('woken', WORKER_SAMPLE_SIZE)),
+  ];
+  const others = sample.filter(({ id }) => id !== self);
+  if (others.length === 0) return null;
+  // The workers outside the sample get their part of the jobs too.
+  const sampledJobs = (waitingJobs * sample.length) / (queue.count('idle') + queue.count('woken'));
+  const share = shareOf({ waitingJobs: sampledJobs, maxJobs }, load, others);
+  return share < maxJobs ? share : null;
 }
 
 /** Adds the first jobs of the directory to `batch`. */

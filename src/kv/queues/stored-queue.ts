@@ -8,21 +8,28 @@ import {
   maxAttemptsOf,
   parseJobState,
   parseStoredJobId,
+  parseWorkerId,
   parseWorkerState,
   type QueueDirectory,
   type WorkerState,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
+import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS, WORKER_SAMPLE_SIZE } from '../../ops/queues.ts';
 import { type Bytes, type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
-import { COST_US } from '../cost/meter.ts';
+import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
+import type { ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
+import { type AvailableWorker, compareWorkers, sampleOffset } from './load-balancing.ts';
 
-export type QueueTables = { readonly records: RecordTable; readonly history: KeyHistory };
+export type QueueTables = {
+  readonly records: RecordTable;
+  readonly history: KeyHistory;
+  readonly leases: { find(id: bigint): { readonly keys: ReadonlyOrderedKeys } | null };
+};
 
 export const NO_EXPIRY: KeyLifetime = { lease: NO_LEASE };
 export const NO_VALUE: Bytes = new Uint8Array(0);
@@ -52,8 +59,11 @@ export class StoredQueue {
    * At most half of the workers, but at least one, may run suspects. The others keep regular jobs flowing.
    */
   get needsWorkerForSuspects(): boolean {
-    const count = (dir: QueueDirectory): number => this.#records.count(prefixTextRange(this.key(dir, '')));
-    return this.has('suspect') && count('alone') < Math.max(1, Math.floor(count('worker') / 2));
+    return this.has('suspect') && this.count('alone') < Math.max(1, Math.floor(this.count('worker') / 2));
+  }
+
+  count(dir: QueueDirectory): number {
+    return this.#records.count(prefixTextRange(this.key(dir, '')));
   }
 
   has(dir: QueueDirectory): boolean {
@@ -74,10 +84,31 @@ export class StoredQueue {
     return this.#records.find(this.key(dir, id));
   }
 
-  ids(dir: QueueDirectory, max: number, from: 'first' | 'last' = 'first'): string[] {
+  ids(dir: QueueDirectory, max: number, offset = 0): string[] {
     const start = this.key(dir, '');
-    const keys = this.#records.keys(prefixTextRange(start), from === 'last', max);
-    return keys.map((key) => key.slice(start.length));
+    return this.#records.keysFrom(prefixTextRange(start), offset, max).map((key) => key.slice(start.length));
+  }
+
+  /**
+   * Returns the workers of a directory. If it has more than `max`, returns that many consecutive ones from a
+   * position that changes with each revision.
+   */
+  *sampleWorkers(dir: 'idle' | 'woken', max: number): Generator<unknown, AvailableWorker[]> {
+    const { meter, tables } = this.#state;
+    const count = this.count(dir);
+    if (count === 0) return [];
+    const offset = count > max ? sampleOffset(this.#state.allocateRevision(), count) : 0;
+    const ids = this.ids(dir, max, offset);
+    const wrappedAround = offset + max > count ? this.ids(dir, Math.min(offset, max - ids.length)) : [];
+    const claims = prefixTextRange(this.key('running', ''));
+    const workers: AvailableWorker[] = [];
+    for (const id of [...ids, ...wrappedAround]) {
+      if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
+      const lease = tables.leases.find(parseWorkerId(id) ?? NO_LEASE);
+      const sinceRevision = this.#records.createRevision(this.#records.rowOf(this.key(dir, id)));
+      workers.push({ id, load: lease?.keys.count(claims) ?? 0, sinceRevision });
+    }
+    return workers;
   }
 
   /** Returns a small value as text; an empty text if it is missing or too large. */
@@ -192,13 +223,18 @@ export class StoredQueue {
     this.remove('dedupId', id);
   }
 
-  /** Call it after all other changes. */
-  *wakeWorkers(): Generator<unknown, void> {
+  /**
+   * Wakes the `wakeCount` least busy idle workers, except the one whose request this is. Call it after all
+   * other changes.
+   */
+  *wakeWorkers(requester?: string): Generator<unknown, void> {
     if (this.wakeCount === 0 && this.needsWorkerForSuspects) this.wakeCount = 1;
-    const idle = this.wakeCount === 0 ? [] : this.ids('idle', this.wakeCount, 'last');
-    if (idle.length === 0 || !this.hasClaimableJobs) return;
+    if (this.wakeCount === 0 || !this.has('idle') || !this.hasClaimableJobs) return;
+    const sample = yield* this.sampleWorkers('idle', this.wakeCount - 1 + WORKER_SAMPLE_SIZE);
+    const others = sample.filter(({ id }) => id !== requester);
+    const idle = others.toSorted(compareWorkers).slice(0, this.wakeCount);
     const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
-    for (const [at, id] of idle.entries()) {
+    for (const [at, { id }] of idle.entries()) {
       if (at > 0) yield;
       this.remove('idle', id);
       if (this.#records.expiring.wokenWeight < MAX_WAKEUP_WEIGHT) {

@@ -162,6 +162,11 @@ export class RecordTable {
     return reverse ? this.#order.sorted.keysReversed(range, max) : this.#order.sorted.keys(range, max);
   }
 
+  /** Returns at most `max` keys of the range in order, after skipping its first `offset` keys. */
+  keysFrom(range: TextRange, offset: number, max: number): string[] {
+    return this.#order.sorted.keys(range, max, offset);
+  }
+
   /**
    * Returns the number of the key's latest history event, or 0 if there is none. The event may already have
    * been freed.

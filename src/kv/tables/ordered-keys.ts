@@ -120,16 +120,17 @@ export class OrderedKeys {
     }
   }
 
-  /** Returns the first `max` keys of the range, in order. */
-  keys(range: TextRange, max: number): string[] {
+  /** Returns up to `max` keys of the range in order, after skipping its first `offset` keys. */
+  keys(range: TextRange, max: number, offset = 0): string[] {
     const { from, to } = this.#cursorsForRange(range);
     const keys: string[] = [];
+    let start = from.at + offset;
     for (let number = from.chunk; number <= to.chunk && keys.length < max; number++) {
       const chunk = this.#chunks[number] ?? [];
       const end = number === to.chunk ? to.at : chunk.length;
-      const start = number === from.chunk ? from.at : 0;
       const last = Math.min(end, start + max - keys.length);
       for (let at = start; at < last; at++) keys.push(chunk[at] ?? '');
+      start = Math.max(0, start - chunk.length);
     }
     this.#meter.charge(COST_US.element * keys.length);
     return keys;

@@ -15,7 +15,7 @@ import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
-export const DIRECTORY_VERSION = 9;
+export const DIRECTORY_VERSION = 10;
 const INCARNATION_BYTES = 16;
 
 export interface IdentityRecord {

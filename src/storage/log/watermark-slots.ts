@@ -18,7 +18,7 @@ import {
 import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/hash-chain.ts';
 
 export const WATERMARK_FILE = 'quorate.watermark';
-export const WATERMARK_VERSION = 5;
+export const WATERMARK_VERSION = 6;
 export const SLOT_BYTES = 4_096;
 
 const END_AT = CHECKSUM_HEADER_BYTES + 16;

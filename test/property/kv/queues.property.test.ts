@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 
 import { createStateMachine, type Operation, StateRestorer, type TxnStep } from '../../../src/kv/index.ts';
 import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
+import { WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
 import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
@@ -126,11 +127,11 @@ function comparable(part: unknown): unknown {
   return Object.fromEntries(fields.map(([name, each]) => [name, comparable(each)]));
 }
 
-function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => void): void {
+function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => void, leases = LEASES): void {
   const machine = createStateMachine();
   const model = new Reference();
   for (const [at, draw] of draws.entries()) {
-    const grants = LEASES.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
+    const grants = leases.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
     const operations = [...grants, draw(model.state)];
     const responses = machine.apply(at + 1, 100 * at, operations.map(request));
     expect(comparable(responses)).toEqual(comparable(model.apply(100 * at, operations)));
@@ -162,6 +163,32 @@ test('each job has one status, and while it waits beside an idle worker, a worke
   fc.assert(
     fc.property(anyHistory(anyPush), (draws) => compareWithModel(draws, checkQueue)),
     { numRuns: runs(600) },
+  );
+});
+
+test('bursts of jobs are shared as in the reference model, also among more workers than a sample', () => {
+  const anyFleet = fc.integer({ min: 2, max: 2 * WORKER_SAMPLE_SIZE + 4 }).chain((size) => {
+    const leases = Array.from({ length: size }, (_, at) => BigInt(at + 1));
+    const takeBy = (lease: bigint): Draw => {
+      const key = `${QUEUE}worker/${workerIdOf(lease)}`;
+      return ({ records }) => take(lease, (records.get(key)?.version ?? 0) + 1, { maxJobs: 9 });
+    };
+    const anyBurst = fc.nat(40).map((count): Draw => {
+      return () => ({
+        type: 'txn',
+        when: [],
+        do: Array.from({ length: count }, () => push()),
+        otherwise: [],
+      });
+    });
+    const anyDraw = fc.oneof(anyBurst, { weight: 5, arbitrary: fc.constantFrom(...leases).map(takeBy) });
+    return fc.array(anyDraw, { maxLength: 20, size: 'max' }).map((draws) => {
+      return { leases, draws: [...leases.map(takeBy), ...draws] };
+    });
+  });
+  fc.assert(
+    fc.property(anyFleet, ({ leases, draws }) => compareWithModel(draws, checkQueue, leases)),
+    { numRuns: runs(100) },
   );
 });
 

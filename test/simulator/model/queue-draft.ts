@@ -1,6 +1,8 @@
 /**
- * The moves of jobs in the reference model. It shares only the format of the records with the state machine.
+ * The moves of jobs in the reference model. It shares only the format of the records, and the position of a
+ * sample of workers, with the state machine.
  */
+import { sampleOffset } from '../../../src/kv/queues/load-balancing.ts';
 import {
   ABANDONED_ERROR,
   DEFAULT_RETRY,
@@ -14,7 +16,7 @@ import {
   parseWorkerState,
   workerIdOf,
 } from '../../../src/ops/queue-records.ts';
-import { MAX_JOBS_PER_TAKE, WAKE_TIMEOUT_MS } from '../../../src/ops/queues.ts';
+import { MAX_JOBS_PER_TAKE, WAKE_TIMEOUT_MS, WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import type { Bytes, KvRecord } from '../../../src/ops/records.ts';
 import {
   bytesToText,
@@ -140,12 +142,35 @@ export class QueueDraft {
     else this.schedule(queue, id, job, Math.min(maxBackoffMs, backoffMs * 2 ** Math.min(old.attempts, 64)));
   }
 
-  /** Wakes workers, and returns the new state. */
-  finish(): ModelState {
+  /** Returns the number of jobs that the worker with this ID holds. */
+  load(queue: string, worker: string): number {
+    const leases = this.ids(`${queue}running/`).map((id) => this.get(`${queue}running/${id}`)?.lease);
+    return leases.filter((lease) => lease && workerIdOf(lease) === worker).length;
+  }
+
+  /** Returns up to `max` IDs of a directory of workers. */
+  sample(prefix: string, max: number): string[] {
+    const ids = this.ids(prefix);
+    const offset = ids.length > max ? sampleOffset(nextRevision(this.#before), ids.length) : 0;
+    return [...ids.slice(offset), ...ids.slice(0, offset)].slice(0, max);
+  }
+
+  /** Wakes at least `count` workers. */
+  wakeAtLeast(queue: string, count: number): void {
+    this.#wakes.set(queue, Math.max(this.#wakes.get(queue) ?? 0, count));
+  }
+
+  /** Wakes workers other than `requester`, and returns the new state. */
+  finish(requester?: string): ModelState {
     for (const [queue, wakes] of this.#wakes) {
       if (!this.offersJob(queue)) continue;
       const count = Math.max(wakes, Number(this.offersSuspect(queue)));
-      for (const id of this.ids(`${queue}idle/`).toReversed().slice(0, count)) {
+      const idleSince = (id: string): number => this.get(`${queue}idle/${id}`)?.createRevision ?? 0;
+      const chosen = this.sample(`${queue}idle/`, count - 1 + WORKER_SAMPLE_SIZE)
+        .filter((id) => id !== requester)
+        .toSorted((a, b) => this.load(queue, a) - this.load(queue, b) || idleSince(a) - idleSince(b))
+        .slice(0, count);
+      for (const id of chosen) {
         this.delete(`${queue}idle/${id}`);
         const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
         this.create(`${queue}woken/${id}`, textToBytes(''), NO_LEASE, deadlineMs);

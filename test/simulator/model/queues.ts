@@ -10,7 +10,12 @@ import {
   storedJobId,
   workerIdOf,
 } from '../../../src/ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../../src/ops/queues.ts';
+import {
+  MAX_BYTES_PER_TAKE,
+  MAX_JOBS_PER_TAKE,
+  maxClaimsPerWorker,
+  WORKER_SAMPLE_SIZE,
+} from '../../../src/ops/queues.ts';
 import type { KvRecord } from '../../../src/ops/records.ts';
 import { recordsByLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
@@ -65,7 +70,7 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
       const outcome = isCopy
         ? { rejected: [], isBlocked: false }
         : endAndClaim(draft, queue, request, before.clusterTimeMs);
-      const state = draft.finish();
+      const state = draft.finish(workerIdOf(lease));
       const token = draft.get(workerKey)?.modRevision ?? 0;
       const claimed = claimsOf(draft, queue, lease, token);
       const items = claimed.map(({ item }) => item);
@@ -126,10 +131,9 @@ function endAndClaim(
   const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - earlier.size + endOf.size);
   const dir = chooseDirectory(draft, queue, request, maxJobs);
   const limit = dir === 'suspect' ? Number(request.mayRunAlone) : Math.min(maxJobs, MAX_JOBS_PER_TAKE);
-  const candidates = draft
-    .ids(`${queue}${dir}/`)
-    .slice(0, limit)
-    .filter((id) => !endOf.has(id));
+  const offered = draft.ids(`${queue}${dir}/`).slice(0, limit);
+  const share = dir === 'waiting' ? shareOf(draft, queue, workerIdOf(lease), earlier.size - endOf.size) : 1;
+  const candidates = offered.slice(0, share).filter((id) => !endOf.has(id));
   const jobs = claimJobs(draft, queue, candidates, { dir, lease });
   const alone = `${queue}alone/${workerIdOf(lease)}`;
   if (dir === 'suspect' && !hasOneSlot(request)) draft.create(alone, textToBytes(''), lease);
@@ -150,14 +154,39 @@ function endAndClaim(
   const idle = `${queue}idle/${workerIdOf(lease)}`;
   const woken = `${queue}woken/${workerIdOf(lease)}`;
   const wantsMore = jobs.length < maxJobs && dir === 'waiting';
-  if (wantsMore && !draft.offersJob(queue)) draft.create(idle, textToBytes(''), lease);
+  const hasLeftJobs = share < offered.length && jobs.length === share;
+  const isOffered = hasLeftJobs ? draft.offersSuspect(queue) : draft.offersJob(queue);
+  if (wantsMore && !isOffered) draft.create(idle, textToBytes(''), lease);
   else draft.delete(idle);
   draft.wake(queue, Number(jobs.length === 0 && draft.get(woken) !== undefined));
   draft.delete(woken);
+  if (draft.ids(`${queue}woken/`).length === 0) {
+    draft.wakeAtLeast(queue, Math.min(draft.ids(`${queue}waiting/`).length, MAX_JOBS_PER_TAKE));
+  }
   return {
     rejected: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
     isBlocked: limit === 0,
   };
+}
+
+/**
+ * Deals the waiting jobs one by one to the least busy worker, and returns how many `self` gets. It gets the
+ * first job, and wins ties.
+ */
+function shareOf(draft: QueueDraft, queue: string, self: string, load: number): number {
+  const dirs = [`${queue}idle/`, `${queue}woken/`];
+  const sample = dirs.flatMap((dir) => draft.sample(dir, WORKER_SAMPLE_SIZE));
+  const loads = sample.filter((id) => id !== self).map((id) => draft.load(queue, id));
+  if (loads.length === 0) return Infinity;
+  const available = dirs.flatMap((dir) => draft.ids(dir));
+  const jobs = (draft.ids(`${queue}waiting/`).length * sample.length) / available.length;
+  let share = 1;
+  for (let dealt = 1; dealt < jobs; dealt += 1) {
+    const least = Math.min(...loads);
+    if (load + share <= least) share += 1;
+    else loads[loads.indexOf(least)] = least + 1;
+  }
+  return share;
 }
 
 function hasOneSlot({ maxJobs, mayRunAlone }: Take): boolean {

@@ -158,8 +158,8 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-push-wakes-all',
     effect: 'Each job costs a request of every idle worker.',
     file: 'src/kv/queues/stored-queue.ts',
-    find: "this.ids('idle', this.wakeCount, 'last')",
-    replace: "this.ids('idle', 1_000, 'last')",
+    find: '.slice(0, this.wakeCount);',
+    replace: ';',
     detector: violates('a push wakes at most one worker'),
   },
 ];

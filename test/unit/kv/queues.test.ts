@@ -57,9 +57,9 @@ test('a job wakes one idle worker, and the others if that one does not react', (
   const store = withLeases(1n, 2n, 3n, 4n);
   store.run(...[1n, 2n, 3n, 4n].map((lease) => take(lease, 1)), push());
   expect(count(store, 'idle')).toBe(3);
-  store.run(take(4n, 2, { maxJobs: 0 }));
+  store.run(take(1n, 2, { maxJobs: 0 }));
   expect(count(store, 'idle'), 'a worker that stops passes the job on').toBe(2);
-  store.runAt(WAKE_TIMEOUT_MS, { type: 'leaseRevoke', id: 3n }, EXPIRE);
+  store.runAt(WAKE_TIMEOUT_MS, { type: 'leaseRevoke', id: 2n }, EXPIRE);
   expect(count(store, 'idle')).toBe(0);
 });
 

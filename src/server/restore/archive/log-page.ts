@@ -27,7 +27,7 @@ import { getUint53, setUint53 } from '../../../wire/bytes/uint53.ts';
 import { decodeEntries, encodedEntriesBytes, encodeEntriesInto } from '../../../wire/log/entry-codec.ts';
 
 /** The format of pages, and of the summary of a log file. */
-export const ARCHIVE_VERSION = 6;
+export const ARCHIVE_VERSION = 7;
 const HEADER_BYTES = 66;
 
 /** Identifies a log entry among all clusters and their histories. */
