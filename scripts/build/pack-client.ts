@@ -2,9 +2,9 @@
  * Makes the package `quorate-kv-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name
  * of the file.
  *
- * It has the SDK alone. msgpackr is bundled, because as a dependency it would install a native module that
- * the SDK does not use. The entry points for Node.js and for browsers share their chunks, so the code is
- * there once for each module format.
+ * It has the SDK alone, with croner and msgpackr bundled. As a dependency, msgpackr would install a native
+ * module that the SDK does not use. The entry points for Node.js and for browsers share their chunks, so the
+ * code is there once for each module format.
  */
 import { execFileSync } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

@@ -13,6 +13,7 @@ export type {
 } from '../wire/messages/client-protocol.ts';
 export type { Codec } from './arguments/codec.ts';
 export { json } from './arguments/codec.ts';
+export type { CronSpec } from './arguments/cron.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type {
   Completable,
@@ -64,7 +65,8 @@ export type {
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
-export type { Job, JobInfo } from './coordination/queue-job.ts';
+export type { Job, JobInfo, JobSchedule } from './coordination/queue-job.ts';
+export type { ScheduleInfo, ScheduleOptions } from './coordination/queue-schedule.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';

@@ -13,6 +13,9 @@
  *   ~queue/mails#idle/LEASE      the worker waits for the deletion of this key. It is attached to the lease
  *   ~queue/mails#alone/LEASE     the worker runs a suspect, or finishes its other jobs to do so. It is attached to the lease
  *   ~queue/mails#woken/LEASE     the worker has not yet reacted to that deletion. If this expires, others are woken
+ *   ~queue/mails#schedule/NAME   a schedule. Only the SDK reads it, and the next two keys
+ *   ~queue/mails#template/NAME   the payload of the jobs of that schedule
+ *   ~queue/mails#lastRun/NAME    the time of its latest job that has started, with a TTL
  *
  *   push ─► delayed ─► waiting ─► running ─► (done)
  *              ▲          ▲        │  └────► dead
@@ -38,13 +41,20 @@ export type JobStatus = (typeof JOB_STATUSES)[number];
 export const STATE_DIRECTORIES = ['waiting', 'suspect', 'delayed', 'running', 'dead'] as const;
 type StateDirectory = (typeof STATE_DIRECTORIES)[number];
 type WorkerDirectory = 'worker' | 'idle' | 'alone' | 'woken';
-export type QueueDirectory = StateDirectory | WorkerDirectory | 'item' | 'dedup' | 'dedupId';
+type ScheduleDirectory = 'schedule' | 'template' | 'lastRun';
+export type QueueDirectory =
+  | StateDirectory
+  | WorkerDirectory
+  | ScheduleDirectory
+  | 'item'
+  | 'dedup'
+  | 'dedupId';
 
 export function statusOfDirectory(dir: StateDirectory): JobStatus {
   return dir === 'suspect' ? 'waiting' : dir;
 }
 
-/** The most that a key adds to the prefix of its queue, except in `dedup/`. */
+/** The most that a key adds to the prefix of its queue, except for a `dedupId` or a schedule. */
 export const QUEUE_SUFFIX_BYTES = 30;
 /** The size limits of stored states. A larger state was written by a put, and is ignored. */
 export const MAX_STATE_BYTES = 4_096;
@@ -57,7 +67,14 @@ export const OLDEST_JOB_CANDIDATES = 16;
 /** About 17 years. */
 export const MAX_DELAY_MS: number = 2 ** 39;
 /** The longest texts in a state, in characters. */
-export const MAX_TEXT_LENGTHS = { type: 100, who: 500, error: 500, cause: 500, stack: 2_000 } as const;
+export const MAX_TEXT_LENGTHS = {
+  type: 100,
+  schedule: 100,
+  who: 500,
+  error: 500,
+  cause: 500,
+  stack: 2_000,
+} as const;
 export const DEFAULT_RETRY = { maxAttempts: 5, backoffMs: 1_000, maxBackoffMs: 3_600_000 } as const;
 export const ABANDONED_ERROR = 'the worker stopped or disconnected before finishing the job';
 
@@ -83,8 +100,16 @@ export interface JobFailure {
   readonly stack?: string | undefined;
 }
 
+/** Tells a handler which run of a schedule its job is. The state machine only passes these fields on. */
+export interface JobOccurrence {
+  /** The name of the schedule. */
+  readonly schedule?: string | undefined;
+  /** The time that matched the schedule's pattern, in milliseconds since 1970. */
+  readonly occurrenceMs?: number | undefined;
+}
+
 /** It has the producer's settings, and the last failure. */
-export interface JobState extends RetrySettings, JobFailure {
+export interface JobState extends RetrySettings, JobOccurrence, JobFailure {
   readonly type?: string | undefined;
   /** The number of attempts that have failed. */
   readonly attempts: number;
@@ -159,6 +184,8 @@ export function parseJobState(json: string): JobState {
   const fields = parseFields(json);
   return {
     type: textOf(fields, 'type'),
+    schedule: textOf(fields, 'schedule'),
+    occurrenceMs: countOf(fields['occurrenceMs'], MAX_DATE_MS),
     attempts: countOf(fields['attempts']) ?? 0,
     dueAtMs: countOf(fields['dueAtMs']) ?? 0,
     error: textOf(fields, 'error'),

@@ -3,8 +3,8 @@
  * expires by itself: `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the
  * attempts of its worker.
  *
- * Each job that begins to wait wakes one idle worker, and a take claims only the worker's share of the waiting
- * jobs. kv/queues/load-balancing.ts has both rules.
+ * Each job that begins to wait wakes one idle worker, and a take claims only the worker's share of the
+ * waiting jobs. kv/queues/load-balancing.ts has both rules.
  */
 import { parseQueueKey, QUEUE_SUFFIX_BYTES } from './queue-records.ts';
 import { type Bytes, keyWeight } from './records.ts';

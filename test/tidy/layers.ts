@@ -54,6 +54,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/health':                     { uses: `admin wire ${ASYNC}`, packages: 'valibot' },
   'src/console':                    { uses: `admin client health wire ${ASYNC}`, packages: 'diff preact preact/* uplot valibot' },
   'src/client':                     { uses: `wire ${ASYNC}` },
+  'src/client/arguments/cron.ts':   { uses: `wire ${ASYNC}`, packages: 'croner' },
   'src/client/msgpack':             { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
   'src/client/stores':              { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
   'src/client/index.ts':            CLIENT_IN_NODEJS,

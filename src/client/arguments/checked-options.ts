@@ -74,6 +74,7 @@ const OPTION_NAMES = {
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),
   push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),
+  schedule: new Set<string>([...CALL_OPTIONS, ...RETRY_OPTIONS, 'type']),
   fail: new Set<string>([...CALL_OPTIONS, 'retry']),
   giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
   purge: new Set<string>([...CALL_OPTIONS, 'status']),

@@ -2,7 +2,7 @@
 
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
+import { type JobOccurrence, MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
 import { toFenceField } from './fence.ts';
@@ -87,7 +87,8 @@ export type PushOperation = Extract<Operation, { type: 'queuePush' }>;
 export interface PushTarget<In> {
   readonly key: Uint8Array;
   readonly view: KeyspaceView<In, unknown>;
-  readonly retry: RetryOptions;
+  /** What is stored with each job, unless the options of its push override it. */
+  readonly settings: RetryOptions & JobOccurrence;
   readonly wallMs: () => number;
 }
 
@@ -145,11 +146,11 @@ export function completionTargetOf(job: Completable, view: KeyspaceView<never, u
 }
 
 export function toPush<In>(
-  { key, view, retry, wallMs }: PushTarget<In>,
+  { key, view, settings: defaults, wallMs }: PushTarget<In>,
   value: In,
   options: JobOptions & FenceOptions,
 ): PushOperation {
-  const settings = { ...retry, ...checkRetryOptions(options), type: checkJobType(options.type) };
+  const settings = { ...defaults, ...checkRetryOptions(options), type: checkJobType(options.type) };
   return {
     type: 'queuePush',
     key,
@@ -201,7 +202,7 @@ function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
   );
 }
 
-function checkJobType(type: string | undefined): string | undefined {
+export function checkJobType(type: string | undefined): string | undefined {
   if (type === undefined || (typeof type === 'string' && type.length <= MAX_TYPE_LENGTH)) return type;
   throw invalidArgumentError(`job type must be a string of at most ${MAX_TYPE_LENGTH} characters`);
 }

@@ -17,14 +17,24 @@ import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
 
 const DISPOSED = 'the job was disposed without calling done(); to record a reason, call job.fail(error)';
 
+/** The run of a schedule that a job belongs to. */
+export interface JobSchedule {
+  /** The name that was given to `queue.schedule`. */
+  readonly name: string;
+  /** The time that matched the pattern. It is the same in all attempts, however late they start. */
+  readonly dueAt: Date;
+}
+
 abstract class JobData<Out> {
   /**
    * The job ID, which is unique in its queue. It is the revision of the push, such as `42`, with a suffix for
    * further jobs of the same transaction, such as `42-1`.
    */
   readonly id: string;
-  /** The `type` that was given to `push`. */
+  /** The `type` that was given to `push` or `schedule`. */
   readonly type: string | undefined;
+  /** The schedule that added the job; `undefined` for a job from `push`. */
+  readonly schedule: JobSchedule | undefined;
   /** The entry that stores the payload. Without a codec, read it with `entry.text()` or `entry.json()`. */
   readonly entry: Entry<Out>;
   /**
@@ -35,6 +45,8 @@ abstract class JobData<Out> {
   constructor(entry: Entry<Out>, state: JobState) {
     this.id = jobIdFromKey(entry.key);
     this.type = state.type;
+    const { schedule: name, occurrenceMs = 0 } = state;
+    this.schedule = name === undefined ? undefined : { name, dueAt: new Date(occurrenceMs) };
     this.entry = entry;
     // `{ ...job }` would skip a getter of the class.
     Object.defineProperty(this, 'value', { get: getPayload, enumerable: true });
@@ -124,8 +136,8 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
 
   static {
     reportCallers(this);
-    defineCustomInspect(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
-      return { id, type, attempt, maxAttempts, lastError, entry };
+    defineCustomInspect(this, ({ id, type, schedule, attempt, maxAttempts, lastError, entry }) => {
+      return { id, type, schedule, attempt, maxAttempts, lastError, entry };
     });
   }
 

@@ -9,6 +9,7 @@ import {
   checkFunction,
   checkInteger,
   checkOptionNames,
+  type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -21,6 +22,7 @@ import type { JobClaim } from './queue-claim.ts';
 import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
 import { toJobWarning } from './queue-reason.ts';
+import type { QueueSchedules } from './queue-schedules.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
@@ -58,11 +60,19 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
 
   /**
    * Called with each handler or request error that does not stop the worker. `job` is `undefined` if the
-   * worker was fetching jobs. If this function throws, the worker stops and `work` rejects.
+   * worker was fetching jobs, or adding the next job of a schedule. If this function throws, the worker stops
+   * and `work` rejects.
    *
    * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
   readonly onError?: ((error: unknown, job: Job<Out> | undefined) => unknown) | undefined;
+}
+
+/** The parts of a queue that its workers use. */
+export interface QueueWorkerDeps<Out> {
+  readonly store: QueueStore<Out>;
+  readonly schedules: QueueSchedules;
+  readonly retry: RetryOptions;
 }
 
 type ClaimHandler<Out> = (job: Job<Out>, claim: JobClaim<Out>) => unknown;
@@ -82,16 +92,20 @@ const BLOCKED_MS = 100;
  */
 const AFTER_STOP_MS = 5_000;
 const AFTER_LAST_ACTIVITY_MS = 2_000;
+/** How often a worker checks that each schedule has its next job, unless its `ttlMs` is shorter. */
+const REPAIR_INTERVAL_MS = 10_000;
 
 export class QueueWorker<Out> {
   /** The error of the last request, if it has failed. */
   outage: QuorateError | undefined;
   readonly #store: QueueStore<Out>;
+  readonly #schedules: QueueSchedules;
   readonly #calls: RequestSender;
   readonly #handler: ClaimHandler<Out>;
   readonly #options: WorkOptions<Out>;
   readonly #concurrency: number;
   readonly #ttlMs: number;
+  readonly #limits: TimeoutAndSignal;
   readonly #owner: QueueClaimsDeps;
   readonly #stop = new AbortController();
   readonly #giveUp = new AbortController();
@@ -106,8 +120,7 @@ export class QueueWorker<Out> {
   #wake: () => void = () => {};
 
   constructor(
-    store: QueueStore<Out>,
-    retry: RetryOptions,
+    { store, schedules, retry }: QueueWorkerDeps<Out>,
     handler: ClaimHandler<Out>,
     options: WorkOptions<Out>,
   ) {
@@ -119,19 +132,20 @@ export class QueueWorker<Out> {
     checkDuration('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
     calls.limits({ signal: options.signal });
     this.#store = store;
+    this.#schedules = schedules;
     this.#calls = calls;
     this.#handler = handler;
     this.#options = options;
     this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
     this.#ttlMs = checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
-    const limits = untraced(calls.limits({ signal }));
+    this.#limits = untraced(calls.limits({ signal }));
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
       send: (operation) =>
         this.#repeat(signal, async () => {
-          const response = await calls.driver.call({ kind: 'repeat', operation }, limits);
+          const response = await calls.driver.call({ kind: 'repeat', operation }, this.#limits);
           throwIfRejected(response);
           return response;
         }),
@@ -161,6 +175,7 @@ export class QueueWorker<Out> {
     const wasClosed = driver.isClosed;
     if (this.#options.signal?.aborted === true) this.stop();
     const forget = driver.onAbort(this.#options.signal, () => this.stop());
+    const repairing = this.#repairSchedules();
     while (!signal.aborted) {
       try {
         const terms = untraced({ ttlMs: this.#ttlMs, signal });
@@ -184,7 +199,45 @@ export class QueueWorker<Out> {
     forget();
     await Promise.all(this.#attempts);
     this.#cancelGiveUp?.();
+    this.#giveUp.abort();
+    await repairing;
     if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  /** Runs until the worker stops. Never rejects. */
+  async #repairSchedules(): Promise<void> {
+    const { signal } = this.#stop;
+    const intervalMs = Math.min(this.#ttlMs, REPAIR_INTERVAL_MS);
+    while (!signal.aborted) {
+      await this.#schedules.repairIfDue(
+        intervalMs,
+        () => this.#limits,
+        (error) => this.#reportRepair(error),
+      );
+      await this.#calls.pause(intervalMs, { timeoutMs: intervalMs, signal });
+    }
+  }
+
+  /**
+   * Adds the next jobs of the schedules whose jobs the worker has claimed. The handlers wait for that,
+   * because they may block or exit the process, but only briefly, because the periodic repair would also add
+   * them.
+   */
+  async #advanceSchedules(claims: readonly JobClaim<Out>[]): Promise<void> {
+    const names = new Set(claims.flatMap(({ job }) => job.state.schedule ?? []));
+    if (names.size === 0) return;
+    const repairs = Array.from(names, (name) =>
+      this.#schedules.repair(name, () => this.#limits).catch((error: unknown) => this.#reportRepair(error)),
+    );
+    await this.#calls.waitAtMost(Promise.all(repairs), {
+      timeoutMs: CLAIM_RETRY_DELAY_MS,
+      signal: undefined,
+    });
+  }
+
+  #reportRepair(error: unknown): void {
+    if (this.#giveUp.signal.aborted || this.#calls.driver.isClosed) return;
+    this.#report(QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error);
   }
 
   /** Sends a request until it has a response, and reports the errors that it outlasts. */
@@ -254,6 +307,7 @@ export class QueueWorker<Out> {
         const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular };
         const taken = await claims.exchange(now < aloneUntil || hasBacklog ? 0 : room, isolation);
         this.#onActivity();
+        await this.#advanceSchedules(taken);
         unstarted.push(...taken);
         drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
         if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;

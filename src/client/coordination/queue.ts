@@ -9,9 +9,11 @@ import {
   checkOptionNames,
   optionsOfRead,
 } from '../arguments/checked-options.ts';
+import { type CronSpec, checkCronSpec } from '../arguments/cron.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
 import {
+  checkJobType,
   checkRetryOptions,
   PUSH_TARGET,
   type PushOptions,
@@ -30,8 +32,10 @@ import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
 import type { JobClaim } from './queue-claim.ts';
 import type { Job, JobInfo } from './queue-job.ts';
+import { checkScheduleName, type ScheduleInfo, type ScheduleOptions } from './queue-schedule.ts';
+import { QueueSchedules } from './queue-schedules.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
-import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
+import { type JobHandler, QueueWorker, type QueueWorkerDeps, type WorkOptions } from './queue-worker.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
 /** Options of `queue.list`. */
@@ -75,6 +79,7 @@ export interface PurgeOptions extends CallOptions {
 export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
   readonly #store: QueueStore<Out>;
+  readonly #schedules: QueueSchedules;
   readonly #target: PushTarget<In>;
   #lastTakeWasSuspect = false;
 
@@ -91,8 +96,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   ) {
     this.#calls = context.calls;
     this.#store = new QueueStore(context, name, view.codec);
+    this.#schedules = new QueueSchedules(this.#store);
     const wallMs = (): number => context.calls.driver.instant()[1];
-    this.#target = { key: this.#store.prefixBytes, view, retry: checkRetryOptions(options), wallMs };
+    this.#target = { key: this.#store.prefixBytes, view, settings: checkRetryOptions(options), wallMs };
   }
 
   /** @internal */
@@ -122,6 +128,71 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
+   * Creates or updates a schedule, which adds one job for each time that matches a cron pattern. Every
+   * instance of an application can call this at startup. An identical call only restores a missing job. Any
+   * other call also replaces the next job, unless a worker has claimed it.
+   *
+   * The workers of the queue keep the schedule going. A run can overlap with the previous one, and after a
+   * time without workers there is one late run. The handler finds the name and the time in `job.schedule`.
+   *
+   * @param name - The name of the schedule in this queue; 1 to 100 characters.
+   * @param spec - The cron pattern and its time zone.
+   * @param value - The payload of each job.
+   * @param options - The type and retry policy of each job.
+   * @throws `INVALID_ARGUMENT` if the pattern or the time zone is invalid, if the pattern never matches, or
+   *   if it is called inside `transact`.
+   * @example
+   * ```ts
+   * await mails.schedule('digest', { cron: '0 7 * * *', timezone: 'Europe/Berlin' }, 'daily digest');
+   * ```
+   */
+  async schedule(name: string, spec: CronSpec, value: In, options: ScheduleOptions = {}): Promise<void> {
+    checkArguments('schedule', arguments, 4);
+    this.#calls.checkOutsideTransact('queue.schedule');
+    const { settings, view } = this.#target;
+    const jobOptions = {
+      ...checkRetryOptions({ ...settings, ...checkRetryOptions(options) }),
+      type: checkJobType(options.type),
+    };
+    const definition = { ...checkCronSpec(spec), jobOptions };
+    // The payload is copied, because the caller may change it before the commit.
+    const payload = new Uint8Array(view.value(value));
+    const limits = this.#calls.deadline(untraced(options));
+    await this.#named(
+      'schedule',
+      this.#schedules.upsert(checkScheduleName(name), definition, payload, limits),
+    );
+  }
+
+  /**
+   * Deletes a schedule and its next job. A job that has started still finishes, with its usual retries.
+   *
+   * @param name - The name of the schedule.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if the queue has no such schedule.
+   */
+  async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
+    checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.unschedule');
+    const limits = this.#calls.deadline(untraced(options));
+    return await this.#named('unschedule', this.#schedules.remove(checkScheduleName(name), limits));
+  }
+
+  /**
+   * Iterates over the schedules of the queue by name, with the time of each one's next run.
+   *
+   * @param options - `timeoutMs` applies to each page.
+   */
+  async *schedules(options: CallOptions = {}): AsyncGenerator<ScheduleInfo, void, undefined> {
+    checkOptionNames('call', options);
+    try {
+      yield* this.#schedules.list(this.#calls.limits(options));
+    } catch (error) {
+      throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
+    }
+  }
+
+  /**
    * Runs a worker that calls a handler for each job, and that continues through outages. The job is completed
    * when the handler returns. The attempt fails if the handler throws, or if the worker crashes or is
    * disconnected for `ttlMs`.
@@ -143,12 +214,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
     checkArgumentCount(arguments, 2);
     checkFunction('the job handler', handler);
-    await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
+    await new QueueWorker(this.#workerDeps, (job) => handler(job), options).run();
   }
 
   /**
    * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`,
-   * `job.fail`, `job.giveBack` or `tx.complete`. Most applications use `work` instead.
+   * `job.fail`, `job.giveBack` or `tx.complete`. Like `work`, it keeps the queue's schedules going. Most
+   * applications use `work` instead.
    *
    * @param options - The TTL, the name of the holder, and how long to wait.
    * @throws
@@ -174,7 +246,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       onTaken();
       return claim.settled;
     };
-    const worker: QueueWorker<Out> = new QueueWorker(this.#store, this.#target.retry, handle, {
+    const worker: QueueWorker<Out> = new QueueWorker(this.#workerDeps, handle, {
       ttlMs,
       label,
       signal,
@@ -264,7 +336,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   /**
    * Deletes a job that is not running. Removing a waiting or delayed job releases its `dedupId`. The
    * `dedupId` of a dead-letter job stays reserved until `dedupMs` after the push, like that of a completed
-   * job.
+   * job. The next job of a schedule comes back, so use `unschedule` to stop it.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
@@ -281,7 +353,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   /**
    * Deletes the waiting, delayed and dead-letter jobs, and releases their deduplication IDs. Running jobs and
    * jobs that are pushed later are not affected. The call deletes in batches and is not atomic, so repeat it
-   * after an error.
+   * after an error. Schedules remain, and get their next jobs back.
    *
    * @param options - The status to delete. `timeoutMs` applies to each batch.
    * @returns The number of deleted jobs.
@@ -296,6 +368,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
     }
     return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
+  }
+
+  get #workerDeps(): QueueWorkerDeps<Out> {
+    return { store: this.#store, schedules: this.#schedules, retry: this.#target.settings };
   }
 
   #named<T>(method: string, work: Promise<T>): Promise<T> {

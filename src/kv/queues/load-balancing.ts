@@ -1,9 +1,9 @@
 /**
- * Spreads the jobs of a queue over its workers. A worker's load is the number of jobs that it holds, which the
- * state machine knows from its claims.
+ * Spreads the jobs of a queue over its workers. A worker's load is the number of jobs that it holds, which
+ * the state machine knows from its claims.
  *
- * Two rules are needed. A single job wakes the least busy worker. A burst wakes all workers, so each may claim
- * only its share, or the first to respond would fill all of its slots:
+ * Two rules are needed. A single job wakes the least busy worker. A burst wakes all workers, so each may
+ * claim only its share, or the first to respond would fill all of its slots:
  *
  *   waiting jobs   loads before   loads after
  *              1   2, 1, 1, 2     2, 2, 1, 2

@@ -129,6 +129,9 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
       target: queue,
       methods: {
         push: [['job', {}], `${CALL} ${JOB} fence`],
+        schedule: [['s', { cron: '@yearly' }, 'job', {}], `${CALL} ${RETRY} type`],
+        unschedule: [['s', {}], CALL],
+        schedules: [[{}], CALL],
         work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs label'],
         take: [[{}], HOLD],
         counts: [[{}], CALL],

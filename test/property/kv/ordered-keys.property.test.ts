@@ -23,7 +23,7 @@ const anyRange: fc.Arbitrary<TextRange> = fc.record({
 type Step =
   | { readonly type: 'toggle'; readonly keys: readonly string[] }
   | { readonly type: 'removeRange'; readonly range: TextRange }
-  | { readonly type: 'read'; readonly range: TextRange; readonly max: number };
+  | { readonly type: 'read'; readonly range: TextRange; readonly max: number; readonly offset: number };
 
 const maxAny = fc.oneof(fc.nat(12), fc.constant(Number.POSITIVE_INFINITY));
 const anyStep: fc.Arbitrary<Step> = fc.oneof(
@@ -32,7 +32,10 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: fc.record({ type: fc.constant('toggle'), keys: fc.uniqueArray(anyKey, { maxLength: 12 }) }),
   },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('removeRange'), range: anyRange }) },
-  { weight: 3, arbitrary: fc.record({ type: fc.constant('read'), range: anyRange, max: maxAny }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ type: fc.constant('read'), range: anyRange, max: maxAny, offset: fc.nat(20) }),
+  },
 );
 
 function inside(range: TextRange, key: string): boolean {
@@ -79,6 +82,9 @@ function run(keys: OrderedKeys, naive: readonly string[], step: Step): string[] 
       const found = naive.filter((key) => inside(step.range, key));
       expect(keys.count(step.range)).toBe(found.length);
       expect(keys.keys(step.range, step.max)).toEqual(found.slice(0, step.max));
+      expect(keys.keys(step.range, step.max, step.offset)).toEqual(
+        found.slice(step.offset).slice(0, step.max),
+      );
       expect(keys.keysReversed(step.range, step.max)).toEqual(found.toReversed().slice(0, step.max));
       return [...naive];
     }

@@ -166,13 +166,14 @@ test('each job has one status, and while it waits beside an idle worker, a worke
   );
 });
 
+function takeBy(lease: bigint): Draw {
+  const key = `${QUEUE}worker/${workerIdOf(lease)}`;
+  return ({ records }) => take(lease, (records.get(key)?.version ?? 0) + 1, { maxJobs: 9 });
+}
+
 test('bursts of jobs are shared as in the reference model, also among more workers than a sample', () => {
   const anyFleet = fc.integer({ min: 2, max: 2 * WORKER_SAMPLE_SIZE + 4 }).chain((size) => {
     const leases = Array.from({ length: size }, (_, at) => BigInt(at + 1));
-    const takeBy = (lease: bigint): Draw => {
-      const key = `${QUEUE}worker/${workerIdOf(lease)}`;
-      return ({ records }) => take(lease, (records.get(key)?.version ?? 0) + 1, { maxJobs: 9 });
-    };
     const anyBurst = fc.nat(40).map((count): Draw => {
       return () => ({
         type: 'txn',

@@ -165,12 +165,13 @@ test.each([1, 5, 12, 100])(
   },
 );
 
+function workUsOfPush(idleWorkers: number): number {
+  const { store } = new Fleet(repeat(idleWorkers, 2));
+  const { workUs } = store.machine;
+  store.run(push());
+  return store.machine.workUs - workUs;
+}
+
 test('the work of a push does not grow with the number of idle workers', () => {
-  const workUsWith = (workers: number): number => {
-    const { store } = new Fleet(repeat(workers, 2));
-    const { workUs } = store.machine;
-    store.run(push());
-    return store.machine.workUs - workUs;
-  };
-  expect(workUsWith(1_000)).toBeLessThan(1.5 * workUsWith(WORKER_SAMPLE_SIZE));
+  expect(workUsOfPush(1_000)).toBeLessThan(1.5 * workUsOfPush(WORKER_SAMPLE_SIZE));
 });

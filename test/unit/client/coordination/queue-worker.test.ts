@@ -24,14 +24,14 @@ function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-test('a busy worker sends one write for each job, and no read', async () => {
+test('a busy worker sends one write for each job, and reads only to look for schedules', async () => {
   await withJobs(20, async (db, store) => {
     const writes = writesTo(store);
     const stop = new AbortController();
     let left = 20;
     await db.queue('q').work(() => (left -= 1) === 0 && stop.abort(), { signal: stop.signal, ttlMs: 60_000 });
     expect(writes).toEqual(['leaseGrant', ...Array.from({ length: 21 }, () => 'queueTake'), 'leaseRevoke']);
-    expect(store.queries).toEqual([]);
+    expect(store.queries).toMatchObject([{ type: 'scan' }]);
   });
 });
 

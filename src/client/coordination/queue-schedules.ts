@@ -1,0 +1,277 @@
+/**
+ * The schedules of a queue. Nodes know nothing about them: the SDK maintains one rule with transactions.
+ *
+ *   A schedule has exactly one job that no worker has claimed, which is its pending job.
+ *
+ * A call of `schedule` establishes the rule. A worker restores it when it has claimed the pending job, before
+ * the handler starts. Running workers also check it periodically, because a worker can die in between, and an
+ * operator can remove the job.
+ *
+ * No occurrence gets two jobs, even if clocks differ. Every push is conditional on the schedule's record, and
+ * is for a later occurrence than the last run.
+ */
+import { QuorateError } from '../../wire/errors.ts';
+import { parseJobState, storedJobId } from '../../wire/keys/queue-keys.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { nextOccurrenceMs } from '../arguments/cron.ts';
+import type { Entry } from '../arguments/entry.ts';
+import { PUSH_TARGET } from '../arguments/job-options.ts';
+import { compareKeys } from '../arguments/keys.ts';
+import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import type { TxnStep } from '../keyspace/txn-types.ts';
+import type { CoordinationContext } from './lock-handle.ts';
+import {
+  DRIFT_TOLERANCE_MS,
+  type PendingJob,
+  parseScheduleRecord,
+  type ScheduleDefinition,
+  type ScheduleInfo,
+  type ScheduleRecord,
+  type StoredSchedule,
+  toScheduleInfo,
+} from './queue-schedule.ts';
+import type { QueueStore } from './queue-store.ts';
+
+/** Returns the limits of the next request. */
+type Limits = () => TimeoutAndSignal;
+
+/** The writes that change a schedule, given the time of its last run. */
+type Change = (lastRunMs: number) => readonly TxnStep[];
+
+interface NextJob {
+  readonly name: string;
+  readonly stored: StoredSchedule | undefined;
+  readonly definition: ScheduleDefinition;
+  readonly value: Uint8Array;
+}
+
+/** The number of schedules that are read together. */
+const PAGE_SCHEDULES = 100;
+/** How long a run is remembered, and so the largest difference between clocks that cannot repeat it. */
+const MAX_CLOCK_SKEW_MS = 600_000;
+const PENDING_STATUSES = ['delayed', 'waiting'] as const;
+
+export class QueueSchedules {
+  readonly #queue: QueueStore<unknown>;
+  readonly #keys: CoordinationContext['store'];
+  /** Where and when `repairIfDue` continues. All workers of one `Queue` object share it. */
+  #nextRepair = { after: '', at: -Infinity };
+
+  constructor(queue: QueueStore<unknown>) {
+    this.#queue = queue;
+    this.#keys = queue.context.store;
+  }
+
+  async upsert(
+    name: string,
+    definition: ScheduleDefinition,
+    value: Uint8Array,
+    limits: Limits,
+  ): Promise<void> {
+    // An invalid pattern is reported even during an outage.
+    nextOccurrenceMs(definition, this.#wallMs());
+    await this.#update(name, limits, async (stored) => {
+      const isIdentical =
+        stored?.pending !== undefined &&
+        isSameDefinition(stored.record, definition) &&
+        compareKeys(await this.#template(name, limits), value) === 0;
+      if (isIdentical) return null;
+      return (lastRunMs) => [
+        { put: this.#queue.key('template', name), value },
+        ...this.#pushSteps({ name, stored, definition, value }, lastRunMs),
+      ];
+    });
+  }
+
+  /** Deletes a schedule with its pending job, and returns whether it existed. */
+  async remove(name: string, limits: Limits): Promise<boolean> {
+    const change: Change = (lastRunMs) => [
+      { delete: this.#queue.key('schedule', name) },
+      { delete: this.#queue.key('template', name) },
+      // A host with a slow clock could create the schedule again, and must not repeat a recent run.
+      lastRunMs > this.#wallMs() - MAX_CLOCK_SKEW_MS
+        ? this.#lastRunStep(name, lastRunMs, 0)
+        : { delete: this.#queue.key('lastRun', name) },
+    ];
+    return await this.#update(name, limits, async (stored) => (stored === undefined ? null : change));
+  }
+
+  async *list(limits: TimeoutAndSignal): AsyncGenerator<ScheduleInfo> {
+    for (let after: string | undefined = ''; after !== undefined; ) {
+      const page = await this.#readPage(after, () => limits);
+      const wallMs = this.#wallMs();
+      yield* page.map((stored) => toScheduleInfo(stored, wallMs));
+      after = page[PAGE_SCHEDULES - 1]?.name;
+    }
+  }
+
+  /** Gives a schedule its pending job if it has none, or replaces one that an outage has postponed. */
+  async repair(name: string, limits: Limits): Promise<void> {
+    try {
+      await this.#update(name, limits, async (stored) => {
+        if (stored === undefined || !needsRepair(stored)) return null;
+        const value = await this.#template(name, limits);
+        return (lastRunMs) => this.#pushSteps({ name, stored, definition: stored.record, value }, lastRunMs);
+      });
+    } catch (cause) {
+      if (!QuorateError.is(cause)) throw cause;
+      const { code, message, outcome, details } = cause;
+      throw new QuorateError(code, `cannot add the next job of schedule "${name}": ${message}`, {
+        outcome,
+        details,
+        cause,
+      });
+    }
+  }
+
+  /**
+   * Checks the next page of schedules, at most once per interval, so the load of a worker does not grow with
+   * their number. An outage or a purge affects all of them, so a successful repair continues with the next
+   * page. Never rejects.
+   */
+  async repairIfDue(intervalMs: number, limits: Limits, onError: (error: unknown) => void): Promise<void> {
+    const now = this.#queue.context.calls.driver.now();
+    if (now < this.#nextRepair.at) return;
+    this.#nextRepair.at = now + intervalMs;
+    for (let goesOn = true; goesOn; ) {
+      // The worker's own requests report an outage or a missing permission.
+      const page = await this.#readPage(this.#nextRepair.after, limits).catch(() => null);
+      if (page === null) return;
+      const repairs = await Promise.allSettled(
+        page.filter(needsRepair).map(({ name }) => this.repair(name, limits)),
+      );
+      for (const repair of repairs) if (repair.status === 'rejected') onError(repair.reason);
+      this.#nextRepair.after = page[PAGE_SCHEDULES - 1]?.name ?? '';
+      goesOn = this.#nextRepair.after !== '' && repairs.some(({ status }) => status === 'fulfilled');
+    }
+  }
+
+  /**
+   * Commits the change that `plan` returns for the current state of a schedule, and deletes the pending job
+   * in the same transaction. Starts again after a conflict. Returns false if `plan` returns null.
+   */
+  async #update(
+    name: string,
+    limits: Limits,
+    plan: (stored: StoredSchedule | undefined) => Promise<Change | null>,
+  ): Promise<boolean> {
+    const recordKey = this.#queue.key('schedule', name);
+    const lastRunKey = this.#queue.key('lastRun', name);
+    for (;;) {
+      const entry = await this.#keys.get(recordKey, limits());
+      const [stored] = await this.#withPendingJobs(entry === undefined ? [] : [entry], limits);
+      const change = await plan(stored);
+      if (change === null) return false;
+      // This is read after the job's state, so that its TTL cannot date from before the job started.
+      const lastRun = await this.#keys.get(lastRunKey, limits());
+      const when = [
+        { key: recordKey, modRevision: stored?.revision ?? 0 },
+        { key: lastRunKey, modRevision: lastRun?.modRevision ?? 0 },
+      ];
+      const steps = [...change(lastRunMsOf(stored, lastRun))];
+      if (stored?.pending !== undefined) {
+        const { key, modRevision } = stored.pending.state;
+        when.push({ key, modRevision });
+        steps.push({ delete: key }, { delete: this.#queue.key('item', storedJobId(stored.revision, 0)) });
+      }
+      if ((await this.#keys.txn({ when, do: steps }, limits())).succeeded) return true;
+    }
+  }
+
+  /** Returns the steps that write a schedule's record and push its next job. */
+  #pushSteps({ name, stored, definition, value }: NextJob, lastRunMs: number): readonly TxnStep[] {
+    const { cron, timezone, jobOptions } = definition;
+    const wallMs = this.#wallMs();
+    // Unless the times change, a replacement keeps the time of the pending job, even if that is overdue.
+    const occurrenceMs =
+      stored?.pending !== undefined && hasSameTimes(stored.record, definition)
+        ? stored.record.occurrenceMs
+        : nextOccurrenceMs(definition, Math.max(lastRunMs, wallMs));
+    const record: ScheduleRecord = { cron, timezone, jobOptions, occurrenceMs };
+    const target = {
+      key: this.#queue.prefixBytes,
+      view: this.#keys[VIEW_PROPERTY],
+      settings: { schedule: name, occurrenceMs },
+      wallMs: () => wallMs,
+    };
+    return [
+      { put: this.#queue.key('schedule', name), value: JSON.stringify(record) },
+      { ...jobOptions, push: { [PUSH_TARGET]: target }, value, runAt: occurrenceMs },
+      this.#lastRunStep(name, lastRunMs, Math.max(0, occurrenceMs - wallMs)),
+    ];
+  }
+
+  /** `delayMs` is that of the next job. `lastRunMsOf` explains the TTL. */
+  #lastRunStep(name: string, lastRunMs: number, delayMs: number): TxnStep {
+    const ttlMs = delayMs + MAX_CLOCK_SKEW_MS;
+    return { put: this.#queue.key('lastRun', name), value: String(lastRunMs), ttlMs };
+  }
+
+  async #readPage(after: string, limits: Limits): Promise<readonly StoredSchedule[]> {
+    const range = { prefix: this.#queue.key('schedule') };
+    const options = { ...limits(), after: this.#queue.key('schedule', after), limit: PAGE_SCHEDULES };
+    const entries: Entry[] = [];
+    for await (const entry of this.#keys.scan(range, options)) entries.push(entry);
+    return await this.#withPendingJobs(entries, limits);
+  }
+
+  async #withPendingJobs(entries: readonly Entry[], limits: Limits): Promise<readonly StoredSchedule[]> {
+    if (entries.length === 0) return [];
+    // Reading the clock first keeps a slow response from looking like a postponed job.
+    const wallMs = this.#wallMs();
+    const stateKeys = entries.flatMap(({ modRevision }) =>
+      PENDING_STATUSES.map((status) => this.#queue.key(status, storedJobId(modRevision, 0))),
+    );
+    const states = await this.#keys.getMany(stateKeys, limits());
+    return entries.map((entry, at) => {
+      const record = parseScheduleRecord(entry.text());
+      const [delayed, waiting] = states.slice(2 * at, 2 * at + 2);
+      const lateMs =
+        delayed?.remainingMs === undefined
+          ? 0
+          : delayed.remainingMs - Math.max(0, record.occurrenceMs - wallMs);
+      const state = delayed ?? waiting;
+      // A job with an error has started. It waits for a retry, or was requeued from the dead-letter queue.
+      const isPending = state !== undefined && parseJobState(state.text()).error === undefined;
+      const pending: PendingJob | undefined = isPending
+        ? { status: delayed ? 'delayed' : 'waiting', state, lateMs }
+        : undefined;
+      const name = entry.key.slice(this.#queue.key('schedule').length);
+      return { name, revision: entry.modRevision, record, pending };
+    });
+  }
+
+  async #template(name: string, limits: Limits): Promise<Uint8Array> {
+    return (await this.#keys.get(this.#queue.key('template', name), limits()))?.value ?? new Uint8Array(0);
+  }
+
+  #wallMs(): number {
+    return this.#queue.context.calls.driver.instant()[1];
+  }
+}
+
+/** A job is only ever moved to an earlier time, so workers whose clocks differ cannot undo each other. */
+function needsRepair({ pending }: StoredSchedule): boolean {
+  return pending === undefined || pending.lateMs > DRIFT_TOLERANCE_MS;
+}
+
+/**
+ * Returns the latest occurrence whose job may have started; 0 if there was none recently.
+ *
+ * If the newest job is no longer pending, it has either started or been removed. No local clock can tell
+ * which, but the TTL of `lastRun` runs in cluster time, like the job's delay: while more than
+ * `MAX_CLOCK_SKEW_MS` of it remains, the job cannot have started.
+ */
+function lastRunMsOf(stored: StoredSchedule | undefined, lastRun: Entry | undefined): number {
+  const isDue = (lastRun?.remainingMs ?? 0) <= MAX_CLOCK_SKEW_MS;
+  if (stored !== undefined && stored.pending === undefined && isDue) return stored.record.occurrenceMs;
+  return Number(lastRun?.text()) || 0;
+}
+
+function hasSameTimes(a: ScheduleDefinition, b: ScheduleDefinition): boolean {
+  return a.cron === b.cron && a.timezone === b.timezone;
+}
+
+function isSameDefinition(a: ScheduleDefinition, b: ScheduleDefinition): boolean {
+  return hasSameTimes(a, b) && JSON.stringify(a.jobOptions) === JSON.stringify(b.jobOptions);
+}
