@@ -1,11 +1,14 @@
 /** The actions of `queue …`. */
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
-import type { PurgeOptions } from '../../client/coordination/queue.ts';
+import type { PurgeOptions, Queue } from '../../client/coordination/queue.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
+
+const SCHEDULES_REMAIN =
+  'workers restore the next job of a schedule; to stop the schedule, use quorate queue unschedule';
 
 export async function printQueues({ db, out }: CommandContext, prefix: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
@@ -22,9 +25,9 @@ export async function printDeadLetterJobs(
 ): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
     for await (const job of db.queue(name).deadLetters()) {
-      const { id, type, attempts, error, cause, stack, value } = job;
+      const { id, type, schedule, attempts, error, cause, stack, value } = job;
       const failedAt = job.failedAt?.toJSON();
-      const json = { id, type, attempts, failedAt, error, cause, stack, value: bytesToJson(value) };
+      const json = { id, type, schedule, attempts, failedAt, error, cause, stack, value: bytesToJson(value) };
       yield toRow(json, [id, type, attempts, failedAt, error, cause, value]);
     }
   }
@@ -32,6 +35,30 @@ export async function printDeadLetterJobs(
   if (count === 0 && out.format === 'table') {
     printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
   }
+}
+
+export async function printSchedules({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
+  async function* rows(): AsyncGenerator<OutputRow> {
+    for await (const schedule of db.queue(name).schedules()) {
+      const { cron, timezone, nextRunAt, status, jobId } = schedule;
+      yield toRow(schedule, [schedule.name, cron, timezone, nextRunAt?.toJSON(), status, jobId]);
+    }
+  }
+  const count = await out.printMany(['NAME', 'CRON', 'TIME ZONE', 'NEXT RUN', 'STATUS', 'JOB'], rows());
+  if (count === 0 && out.format === 'table') {
+    printNotice('no schedules found for this queue; check the name with quorate queue list');
+  }
+}
+
+export async function removeSchedule(
+  { db, out }: CommandContext,
+  name: string,
+  schedule: string,
+): Promise<void> {
+  if (!(await db.queue(name).unschedule(schedule))) {
+    throw new QuorateError('NOT_FOUND', `queue "${name}" has no schedule "${schedule}"`);
+  }
+  await out.printOne({ json: { removed: 1 }, raw: '1', cells: ['removed 1 schedule'] });
 }
 
 export async function updateJobs(
@@ -43,6 +70,7 @@ export async function updateJobs(
   const queue = db.queue(name);
   // Read first, so that a failed read cannot hide a successful removal.
   const counts = verb === 'remove' && target === 'all' ? await queue.counts() : null;
+  const restoresJob = verb === 'remove' && target !== 'all' && (await hasSchedule(queue, target.id));
   let count = 0;
   try {
     for await (const { id } of target === 'all' ? queue.deadLetters() : [target]) {
@@ -58,15 +86,28 @@ export async function updateJobs(
   if (counts !== null && counts.waiting + counts.delayed > 0) {
     printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
   }
+  if (restoresJob) printNotice(SCHEDULES_REMAIN);
   await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
 }
 
 export async function purgeQueue(
-  { db, out }: CommandContext,
+  { db, out, printNotice }: CommandContext,
   name: string,
   { status }: PurgeOptions,
 ): Promise<void> {
-  await printJobCount(out, 'purged', await db.queue(name).purge({ status }));
+  const queue = db.queue(name);
+  const restoresJobs = status !== 'dead' && (await hasSchedule(queue));
+  const count = await queue.purge({ status });
+  if (restoresJobs) printNotice(SCHEDULES_REMAIN);
+  await printJobCount(out, 'purged', count);
+}
+
+/** Returns whether the queue has a schedule, or with `id`, a schedule whose next job that is. */
+async function hasSchedule(queue: Queue, id?: string): Promise<boolean> {
+  for await (const { jobId } of queue.schedules()) {
+    if (id === undefined || id === jobId) return true;
+  }
+  return false;
 }
 
 async function printJobCount(out: CommandContext['out'], done: string, count: number): Promise<void> {

@@ -9,14 +9,14 @@ import { allowEmpty } from '../command/omitted-values.ts';
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const queue = parent
     .command('queue')
-    .summary('Manage work queues and dead-letter jobs')
+    .summary('Manage work queues, schedules and dead-letter jobs')
     .addHelpText('after', QUEUE_EXAMPLES);
   const list = queue
     .command('list')
     .alias('ls')
     .summary('List queues and their job counts')
     .description(
-      'List the queues that have jobs or workers and whose names begin with PREFIX, with the number of jobs in each state.',
+      'List the queues that have jobs, schedules or workers and whose names begin with PREFIX, with the number of jobs in each state.',
     )
     .addArgument(allowEmpty(new Argument('[PREFIX]')).argParser(utf8Parser('name')).default(''))
     .action(async (prefix: string) => {
@@ -58,7 +58,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     .command('purge')
     .summary('Delete all jobs that are not running')
     .description(
-      'Delete the waiting, delayed and dead-letter jobs in batches. Running jobs are not affected.',
+      'Delete the waiting, delayed and dead-letter jobs in batches. Running jobs and schedules are not affected.',
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .option('--status <STATUS>', 'only jobs with this status: waiting, delayed or dead')
@@ -66,12 +66,37 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
       const { purgeQueue } = await import('./actions.ts');
       await run(purge, (session) => purgeQueue(session, name, options));
     });
+  const schedules = queue
+    .command('schedules')
+    .summary('List schedules and their next runs')
+    .description(
+      'List the schedules of a queue. STATUS is that of the next job: delayed until its time, waiting if no worker has claimed it since, or missing until a worker adds it. NEXT RUN is in UTC.',
+    )
+    .argument('<NAME>', '', utf8Parser('name'))
+    .action(async (name: string) => {
+      const { printSchedules } = await import('./actions.ts');
+      await run(schedules, (session) => printSchedules(session, name));
+    });
+  const unschedule = queue
+    .command('unschedule')
+    .summary('Delete a schedule and its next job')
+    .description(
+      'Delete a schedule and its next job. An application that calls queue.schedule at startup creates it again. Exit code 3 if there is no such schedule.',
+    )
+    .argument('<NAME>', '', utf8Parser('name'))
+    .argument('<SCHEDULE>', 'schedule name, from quorate queue schedules', utf8Parser('name'))
+    .action(async (name: string, schedule: string) => {
+      const { removeSchedule } = await import('./actions.ts');
+      await run(unschedule, (session) => removeSchedule(session, name, schedule));
+    });
   return [
     list,
     dead,
     defineChange('retry', 'Retry a dead-letter job and reset its attempts'),
     defineChange('remove', 'Delete a waiting, delayed or dead-letter job'),
     purge,
+    schedules,
+    unschedule,
   ];
 }
 
@@ -81,4 +106,6 @@ Examples:
   quorate queue dead mails
   quorate queue retry mails 42
   quorate queue remove mails --all
-  quorate queue purge mails`;
+  quorate queue purge mails
+  quorate queue schedules reports
+  quorate queue unschedule reports nightly`;

@@ -13,6 +13,7 @@ import { ValueView } from '../parts/value.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 import { tryDecodeText } from '../store/values.ts';
+import { QueueSchedules } from './queue-schedules.tsx';
 
 const PAGE_JOBS = 30;
 const TABS = [
@@ -38,6 +39,9 @@ const ACTIONS = {
   },
 } as const;
 type Method = keyof typeof ACTIONS;
+
+const SCHEDULE_CONTINUES =
+  'This job belongs to a schedule, so a worker will add it again. To stop the schedule, use quorate queue unschedule.';
 
 const METHODS: Readonly<Record<JobStatus, readonly Method[]>> = {
   waiting: ['remove'],
@@ -67,6 +71,7 @@ export function QueueJobs({ queue, params }: OfQueue & Pick<PageAddress, 'params
           <JobDetails queue={queue} id={job} />
         )}
       </section>
+      {job === undefined && <QueueSchedules queue={queue} />}
     </>
   );
 }
@@ -182,6 +187,7 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
               facts={{
                 Status: job.status,
                 Type: job.type,
+                Schedule: job.schedule && `${job.schedule.name}, due ${job.schedule.dueAt.toLocaleString()}`,
                 'Starts in': job.startsInMs === undefined ? undefined : formatDuration(job.startsInMs),
                 Failures: String(job.attempts),
               }}
@@ -227,7 +233,8 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | und
   );
 }
 
-function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job: JobInfo }): VNode | null {
+function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | null {
+  const { id, status, value, schedule, error } = job;
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const offer = (method: Method): void => {
@@ -236,7 +243,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       title: `${verb} job ${id}?`,
       body: (
         <>
-          <p>{effect}</p>
+          <p>{schedule !== undefined && error === undefined ? SCHEDULE_CONTINUES : effect}</p>
           <ValueView bytes={value} />
         </>
       ),

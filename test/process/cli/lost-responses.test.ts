@@ -98,14 +98,22 @@ const CHANGING: Readonly<Record<string, Case>> = {
       return 'mails';
     },
   },
+  'queue unschedule': {
+    args: async ({ connect }) => {
+      await (await connect()).queue('mails').schedule('yearly', { cron: '@yearly' }, 'a');
+      return 'mails yearly';
+    },
+  },
 };
 
 /** The commands that only read, or that work on this machine's files and processes. */
 const NOT_CHANGING =
   `access can, access check, access export, access token list, certs, complete-words, completion, config print,
   context list, context remove, context set, context use, demo, doctor, export keys, fence list, get, history, inspect identity, inspect log,
-  inspect snapshot, inspect state, lease list, lease show, locks, member list, placement show, queue dead, queue list, report,
-  scan, session list, snapshot restore, snapshot verify, start, status, watch`.split(/,\s+/u);
+  inspect snapshot, inspect state, lease list, lease show, locks, member list, placement show, queue dead, queue list,
+  queue schedules, report, scan, session list, snapshot restore, snapshot verify, start, status, watch`.split(
+    /,\s+/u,
+  );
 
 /** It repeats `lease renew` until it is interrupted, and so has no outcome. */
 const ENDLESS = 'lease keep-alive';

@@ -303,6 +303,28 @@ test('a user lists waiting jobs, finds one by its id, and removes only jobs that
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });
 
+test('a queue shows its schedules with their next runs, and that a removed job is missing', async () => {
+  const backups = db.queue('backups');
+  await backups.schedule('new year', { cron: '0 12 1 1 *', timezone: 'Europe/Berlin' }, 'everything');
+  await backups.schedule('often', { cron: '* * * * * *' }, 'changes');
+  const page = await open('queues?queue=backups');
+  const table = 'table[aria-label="Schedules"]';
+  await waitForText(
+    page,
+    /new year0 12 1 1 \*Europe\/Berlin1\/1\/\d{4}.*often.*Waiting for a worker since/su,
+    table,
+  );
+  await checkLayout(page, 'schedules');
+  await page.locator(table).getByRole('link').first().click();
+  await waitForText(page, /Schedulenew year, due/u);
+  await click(page, 'Remove job');
+  await waitForText(page, 'a worker will add it again', 'dialog');
+  await click(page, 'Remove job', 'dialog');
+  await waitForText(page, 'not found');
+  await page.goBack();
+  await waitForText(page, 'None until a worker adds the next job', table);
+});
+
 test('the age of the oldest job grows without workers, and excludes delays', async () => {
   const exports = db.queue('exports');
   await exports.push('next hour', { delayMs: 3_600_000 });

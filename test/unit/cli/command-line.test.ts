@@ -140,6 +140,29 @@ test.each([0, 60_000])(
   },
 );
 
+test('queue schedules shows the next run, and that a removed job is missing until it is restored', async () => {
+  const queue = db.queue('reports');
+  const schedule = () => queue.schedule('yearly', { cron: '0 0 1 1 *', timezone: 'Asia/Tokyo' }, 'a');
+  await schedule();
+  const { jobId } = JSON.parse((await quorate('queue schedules reports --output json')).out);
+  expect((await quorate('queue schedules reports')).out).toMatch(
+    new RegExp(`^yearly\t0 0 1 1 \\*\tAsia/Tokyo\t\\d{4}-12-31T15:00:00.000Z\tdelayed\t${jobId}\n$`, 'u'),
+  );
+  for (const command of [`queue remove reports ${jobId}`, 'queue purge reports']) {
+    expect(await quorate(command)).toMatchObject({
+      out: '1\n',
+      err: expect.stringContaining('queue unschedule'),
+    });
+    expect((await quorate('queue schedules reports')).out).toBe(
+      'yearly\t0 0 1 1 *\tAsia/Tokyo\t-\tmissing\t-\n',
+    );
+    await schedule();
+  }
+  expect((await quorate('queue unschedule reports yearly')).out).toBe('1\n');
+  expect((await quorate('queue unschedule reports yearly')).code).toBe(3);
+  expect((await quorate('queue list reports')).out).toBe('');
+});
+
 test('bench leaves the keys as they were', async () => {
   await db.put('quorate-bench/mine', 'x');
   const before = await contents();
