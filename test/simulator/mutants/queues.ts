@@ -162,4 +162,20 @@ export const QUEUES: readonly Mutant[] = [
     replace: ';',
     detector: violates('a push wakes at most one worker'),
   },
+  {
+    name: 'queue-schedule-trusts-the-clock',
+    effect: 'A worker whose clock is behind adds a job for an occurrence that has already run.',
+    file: 'src/client/coordination/queue-schedules.ts',
+    find: 'Math.max(lastRunMs, wallMs)',
+    replace: 'wallMs',
+    detector: violates('no occurrence of a schedule gets two jobs'),
+  },
+  {
+    name: 'queue-schedule-not-repaired',
+    effect: 'A schedule that has lost its next job never runs again.',
+    file: 'src/client/coordination/queue-worker.ts',
+    find: 'const repairing = this.#repairSchedules();',
+    replace: 'const repairing = undefined;',
+    detector: violates('a schedule continues while a worker runs'),
+  },
 ];

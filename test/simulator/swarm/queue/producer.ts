@@ -167,7 +167,7 @@ export class Producer {
 
 type NoResult = 'rejected' | 'unknown';
 
-async function resultOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
+export async function resultOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
   try {
     return await call;
   } catch (error) {

@@ -17,6 +17,10 @@ const ONE_HOLDER = 'a job has one holder at a time';
 const ENDS_ONCE = 'a job ends once';
 // Guarantees: QUEUE-3
 const REMOVED = 'a removed job does not run';
+// Guarantees: QUEUE-14
+const ONE_JOB = 'no occurrence of a schedule gets two jobs';
+// Guarantees: QUEUE-15
+export const SCHEDULE_CONTINUES = 'a schedule continues while a worker runs';
 /** The invariant that says which jobs may exist, by the way in which a job was pushed. */
 const EXISTENCE = {
   alone: 'a queue has only the jobs that were pushed',
@@ -64,6 +68,8 @@ export class QueueInvariants {
   readonly #jobs = new Map<string, TrackedJob>();
   /** The last job of each `dedupId` in the queue without workers. */
   readonly #reservations = new Map<string, { readonly id: string; isReleased: boolean }>();
+  /** The ID of the job that has started for each occurrence of the schedule. */
+  readonly #occurrences = new Map<string | undefined, string>();
   readonly #now: () => number;
 
   constructor(now: () => number) {
@@ -72,6 +78,10 @@ export class QueueInvariants {
 
   get names(): readonly string[] {
     return [...this.#jobs.keys()];
+  }
+
+  get occurrenceCount(): number {
+    return this.#occurrences.size;
   }
 
   count(situation: string): void {
@@ -153,6 +163,13 @@ export class QueueInvariants {
     if (wasAbandoned) this.count('jobs taken over from a lost worker');
     job.last = { held };
     job.earliestMs = this.#now() + backoffMs(held);
+  }
+
+  onScheduledStart({ id, schedule }: Job): void {
+    const occurrence = schedule?.dueAt.toJSON();
+    const first = this.#occurrences.get(occurrence) ?? id;
+    this.#occurrences.set(occurrence, first);
+    if (first !== id) this.violated(ONE_JOB, `${occurrence} has the jobs ${first} and ${id}`);
   }
 
   /**

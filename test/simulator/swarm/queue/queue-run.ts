@@ -1,7 +1,8 @@
 /**
  * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile
  * workers die, stop and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is
- * restored from a backup. After the faults, a worker stops during a burst of writes.
+ * restored from a backup. The same workers run a schedule. After the faults, a worker stops during a burst of
+ * writes.
  */
 import type { Job } from '../../../../src/client/coordination/queue-job.ts';
 import { createDb, type Db } from '../../../../src/client/db.ts';
@@ -19,6 +20,7 @@ import { BURST_LATENCY_MS, checkStopDuringBurst, MAX_IN_FLIGHT } from './bursts.
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_WINDOW_MS, PARKED_QUEUE_NAME, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
+import { CLOCK_SKEWS_MS, LAST_TICK_KEY, Ticks } from './ticks.ts';
 import { WorkerHost } from './worker-host.ts';
 
 const RETRY = { maxAttempts: MAX_ATTEMPTS, backoffMs: BACKOFF_MS };
@@ -41,6 +43,12 @@ interface Program {
 export class QueueRun extends OperatorScenario {
   readonly #invariants = new QueueInvariants(() => this.kernel.now());
   readonly #jobDraws = this.random.stream('jobs');
+  readonly #ticks = new Ticks({
+    invariants: this.#invariants,
+    draws: this.random.stream('ticks'),
+    eventually: (invariant, missing) => this.#eventually(invariant, missing),
+    fail: this.kernel.fail,
+  });
   readonly #workers = new Set<Program>();
   readonly #programs: Program[] = [];
   /** The committed log of the first cluster. */
@@ -157,14 +165,15 @@ export class QueueRun extends OperatorScenario {
         isRestored = true;
       }
       await producer.step(db);
+      if (this.#jobDraws.chance(10)) await this.#ticks.disturb(db);
       await this.operator.pause(this.#jobDraws.pick([0, 0, 20, 400]));
     }
   }
 
   #startProgram(): Program {
     const host = `w${this.#programs.length + 1}`;
-    const machine = new WorkerHost(host, this.kernel);
     const draws = this.random.stream(host);
+    const machine = new WorkerHost(host, this.kernel, draws.pick(CLOCK_SKEWS_MS));
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const reach = { seeds, discover: true, sessions: draws.chance(70), sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, draws, reach);
@@ -202,7 +211,9 @@ export class QueueRun extends OperatorScenario {
         ? loop()
         : queue.work((job) => this.#handle(worker, job), { ...options, concurrency });
     // Only a worker that was replaced may stop.
-    working.catch((error: unknown) => this.#workers.has(worker) && this.kernel.fail(error));
+    Promise.all([working, this.#ticks.work(worker.db, options)]).catch(
+      (error: unknown) => this.#workers.has(worker) && this.kernel.fail(error),
+    );
   }
 
   #replace(worker: Program, how: 'killed' | 'stopped'): void {
@@ -294,10 +305,13 @@ export class QueueRun extends OperatorScenario {
         deadAfter: dead.get(name),
       });
     }
+    await this.#ticks.checkAndRemove(db);
     this.#workers.clear();
     for (const program of this.#programs) this.#replace(program, 'stopped');
     await this.#eventually('an empty queue leaves no keys', async () => {
-      const keys = await db.count({ prefix: '~queue/' }, longTimeout);
+      const counts = [{ count: { prefix: '~queue/' } }, { count: { prefix: LAST_TICK_KEY } }] as const;
+      const [all, lastTick] = (await db.txn({ do: counts }, longTimeout)).results;
+      const keys = all - lastTick;
       return keys === 0 ? null : `${keys} are left`;
     });
   }

@@ -1,16 +1,24 @@
 import type { Kernel } from '../../kernel/kernel.ts';
 import { ClientHost } from '../../workload/recording/simulated-client.ts';
 
-/** A client machine that can die or stall. */
+const START_OF_RUN_MS = Date.parse('2027-01-01T00:00:00Z');
+
+/** A client machine that can die or stall, and whose time of day can be wrong. */
 export class WorkerHost extends ClientHost {
   readonly #kernel: Kernel;
+  readonly #skewMs: number;
   #isDead = false;
   /** The tasks that have become due during a stall; null if the machine is not stalled. */
   #postponed: (() => void)[] | null = null;
 
-  constructor(host: string, kernel: Kernel) {
+  constructor(host: string, kernel: Kernel, skewMs = 0) {
     super(host, kernel);
     this.#kernel = kernel;
+    this.#skewMs = skewMs;
+  }
+
+  override wallNow(): number {
+    return START_OF_RUN_MS + super.wallNow() + this.#skewMs;
   }
 
   override get isAlive(): boolean {

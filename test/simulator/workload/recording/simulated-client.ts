@@ -69,6 +69,11 @@ export class ClientHost implements HostProcess {
     return this.#kernel.now();
   }
 
+  /** Returns the machine's time of day. */
+  wallNow(): number {
+    return this.#kernel.now();
+  }
+
   schedule(delayMs: number, task: () => void): Cancel {
     return this.#kernel.schedule(delayMs, () => this.run(task));
   }
@@ -111,7 +116,7 @@ function simulatedPlatform(
 ): Platform {
   return {
     now: () => machine.now(),
-    wallNow: () => kernel.now(),
+    wallNow: () => machine.wallNow(),
     random: () => random.uint32() / 2 ** 32,
     label: () => machine.host,
     schedule: (delayMs, run) => machine.schedule(delayMs, run),
