@@ -21,7 +21,6 @@ const LIBRARIES = newestReleases([
   '@nestjs/core@12.7.0',
   '@nestjs/platform-express@12.6.3',
   '@types/express-session@1.19.0',
-  'croner@11.2.0',
   'express-rate-limit@8.7.6',
   'express-session@1.19.0',
   'fastify@5.12.10',
@@ -84,7 +83,7 @@ async function nextReport(db: Db): Promise<string | undefined> {
   return (await db.get('reports/last'))?.text();
 }
 
-test.for(['fastify', 'nest'])('two %s servers share sessions, a rate limit and a cron job', async (name) => {
+test.for(['fastify', 'nest'])('two %s servers share sessions, a rate limit and a schedule', async (name) => {
   await using db = await connect(endpoints);
   await db.delete({ prefix: '', includeInternal: true });
   const first = await startServer(`out/${name}.js`);
@@ -102,15 +101,17 @@ test.for(['fastify', 'nest'])('two %s servers share sessions, a rate limit and a
   const burst = await Promise.all(Array.from({ length: 50 }, () => [first, second].map(visit)).flat());
   expect(burst.map(({ status }) => status).filter((status) => status !== 200)).toEqual([429, 429, 429]);
 
+  const writers = [await nextReport(db), await nextReport(db)];
+  expect(new Set(writers)).toEqual(new Set([first, second].map(({ child }) => `written by ${child.pid}`)));
   for (const { child } of [first, second]) {
-    for (let run = 0; run < 2; run += 1) expect(await nextReport(db)).toBe(`written by ${child.pid}`);
+    await nextReport(db);
     child.kill('SIGTERM');
     await once(child, 'exit');
   }
-  expect(await db.election('reports').leader()).toBeUndefined();
+  expect(await db.count({ prefix: '~queue/reports#worker/' })).toBe(0);
 });
 
-test('after each of four edits under Vite, the newest code leads', async () => {
+test('after each of four edits under Vite, only the newest code works on jobs', async () => {
   await using db = await connect(endpoints);
   await db.delete({ prefix: '', includeInternal: true });
   await installed.write(
@@ -126,4 +127,5 @@ test('after each of four edits under Vite, the newest code leads', async () => {
     await installed.write('reports.ts', FILES.get('reports.ts')?.replace('written', edit) ?? '');
     await expect.poll(() => nextReport(db), { timeout: 20_000 }).toContain(edit);
   }
+  await expect.poll(() => db.count({ prefix: '~queue/reports#worker/' })).toBe(1);
 });

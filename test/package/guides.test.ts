@@ -15,7 +15,7 @@ import { type InstalledPackage, installBothPackages } from '../support/installed
 import { storeLibraries } from '../support/store-libraries.ts';
 import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 
-const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0', ...storeLibraries()];
+const DEPENDENCIES = ['tsx@4.23.18', ...storeLibraries()];
 /**
  * An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run
  * those.
