@@ -39,10 +39,10 @@ const programs = await bundle({
 });
 
 // The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would
-// take a third of their time. It contains what it uses of three dependencies: the CommonJS entry of msgpackr
-// would load a native addon that the SDK does not use, string-width is an ES module, and little of valibot is
-// needed.
-const IN_ENTRY = new Set(['msgpackr', 'string-width', 'valibot']);
+// take a third of their time. It contains what it uses of four dependencies: the CommonJS entry of msgpackr
+// would load a native addon that the SDK does not use, string-width is an ES module, little of valibot is
+// needed, and croner would be one more file to find and load for every command.
+const IN_ENTRY = new Set(['croner', 'msgpackr', 'string-width', 'valibot']);
 const entry = await bundle({
   ...COMMAND_LINE,
   entryPoints: { quorate: 'dist/cli/main.js' },

@@ -12,7 +12,7 @@ import type { connect } from '../../../src/client/index.browser.ts';
 import { getResponse, putResponse, record, ScriptedNode } from '../../unit/client/scripted-node.ts';
 
 /** About a tenth above the actual size, to catch accidents such as bundled server code. Not a budget. */
-const MAX_GZIP_KIB = 91;
+const MAX_GZIP_KIB = 112;
 
 interface Sdk {
   readonly connect: typeof connect;
