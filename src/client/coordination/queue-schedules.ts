@@ -12,13 +12,14 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { parseJobState, storedJobId } from '../../wire/keys/queue-keys.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { nextOccurrenceMs } from '../arguments/cron.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { PUSH_TARGET } from '../arguments/job-options.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import type { CallOptions } from '../arguments/options.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import {
   DRIFT_TOLERANCE_MS,
@@ -33,7 +34,7 @@ import {
 import type { QueueStore } from './queue-store.ts';
 
 /** Returns the limits of the next request. */
-type Limits = () => TimeoutAndSignal;
+type Limits = () => CallOptions;
 
 /** The writes that change a schedule, given the time of its last run. */
 type Change = (lastRunMs: number) => readonly TxnStep[];
@@ -49,6 +50,8 @@ interface NextJob {
 const PAGE_SCHEDULES = 100;
 /** How long a run is remembered, and so the largest difference between clocks that cannot repeat it. */
 const MAX_CLOCK_SKEW_MS = 600_000;
+/** Repairs have the client's own timeout. */
+const IN_BACKGROUND: Limits = () => untraced({});
 const PENDING_STATUSES = ['delayed', 'waiting'] as const;
 
 export class QueueSchedules {
@@ -88,15 +91,16 @@ export class QueueSchedules {
     const change: Change = (lastRunMs) => [
       { delete: this.#queue.key('schedule', name) },
       { delete: this.#queue.key('template', name) },
-      // A host with a slow clock could create the schedule again, and must not repeat a recent run.
-      lastRunMs > this.#wallMs() - MAX_CLOCK_SKEW_MS
+      // A host with a slow clock could create the schedule again, and must not repeat a recent run. A run far
+      // in the future came from a wrong clock, and is forgotten.
+      Math.abs(lastRunMs - this.#wallMs()) < MAX_CLOCK_SKEW_MS
         ? this.#lastRunStep(name, lastRunMs, 0)
         : { delete: this.#queue.key('lastRun', name) },
     ];
     return await this.#update(name, limits, async (stored) => (stored === undefined ? null : change));
   }
 
-  async *list(limits: TimeoutAndSignal): AsyncGenerator<ScheduleInfo> {
+  async *list(limits: CallOptions): AsyncGenerator<ScheduleInfo> {
     for (let after: string | undefined = ''; after !== undefined; ) {
       const page = await this.#readPage(after, () => limits);
       const wallMs = this.#wallMs();
@@ -106,11 +110,11 @@ export class QueueSchedules {
   }
 
   /** Gives a schedule its pending job if it has none, or replaces one that an outage has postponed. */
-  async repair(name: string, limits: Limits): Promise<void> {
+  async repair(name: string): Promise<void> {
     try {
-      await this.#update(name, limits, async (stored) => {
+      await this.#update(name, IN_BACKGROUND, async (stored) => {
         if (stored === undefined || !needsRepair(stored)) return null;
-        const value = await this.#template(name, limits);
+        const value = await this.#template(name, IN_BACKGROUND);
         return (lastRunMs) => this.#pushSteps({ name, stored, definition: stored.record, value }, lastRunMs);
       });
     } catch (cause) {
@@ -129,17 +133,15 @@ export class QueueSchedules {
    * their number. An outage or a purge affects all of them, so a successful repair continues with the next
    * page. Never rejects.
    */
-  async repairIfDue(intervalMs: number, limits: Limits, onError: (error: unknown) => void): Promise<void> {
+  async repairIfDue(intervalMs: number, onError: (error: unknown) => void): Promise<void> {
     const now = this.#queue.context.calls.driver.now();
     if (now < this.#nextRepair.at) return;
     this.#nextRepair.at = now + intervalMs;
     for (let goesOn = true; goesOn; ) {
       // The worker's own requests report an outage or a missing permission.
-      const page = await this.#readPage(this.#nextRepair.after, limits).catch(() => null);
+      const page = await this.#readPage(this.#nextRepair.after, IN_BACKGROUND).catch(() => null);
       if (page === null) return;
-      const repairs = await Promise.allSettled(
-        page.filter(needsRepair).map(({ name }) => this.repair(name, limits)),
-      );
+      const repairs = await Promise.allSettled(page.filter(needsRepair).map(({ name }) => this.repair(name)));
       for (const repair of repairs) if (repair.status === 'rejected') onError(repair.reason);
       this.#nextRepair.after = page[PAGE_SCHEDULES - 1]?.name ?? '';
       goesOn = this.#nextRepair.after !== '' && repairs.some(({ status }) => status === 'fulfilled');
@@ -187,6 +189,9 @@ export class QueueSchedules {
       stored?.pending !== undefined && hasSameTimes(stored.record, definition)
         ? stored.record.occurrenceMs
         : nextOccurrenceMs(definition, Math.max(lastRunMs, wallMs));
+    // If the last run is in this clock's future, waiting for the clock would stall the schedule for the whole
+    // skew. Running at half the rate instead lets the clock catch up.
+    const delayMs = Math.max(0, Math.min(occurrenceMs - wallMs, 2 * (occurrenceMs - lastRunMs)));
     const record: ScheduleRecord = { cron, timezone, jobOptions, occurrenceMs };
     const target = {
       key: this.#queue.prefixBytes,
@@ -196,8 +201,8 @@ export class QueueSchedules {
     };
     return [
       { put: this.#queue.key('schedule', name), value: JSON.stringify(record) },
-      { ...jobOptions, push: { [PUSH_TARGET]: target }, value, runAt: occurrenceMs },
-      this.#lastRunStep(name, lastRunMs, Math.max(0, occurrenceMs - wallMs)),
+      { ...jobOptions, push: { [PUSH_TARGET]: target }, value, delayMs },
+      this.#lastRunStep(name, lastRunMs, delayMs),
     ];
   }
 

@@ -9,7 +9,6 @@ import {
   checkFunction,
   checkInteger,
   checkOptionNames,
-  type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -105,7 +104,6 @@ export class QueueWorker<Out> {
   readonly #options: WorkOptions<Out>;
   readonly #concurrency: number;
   readonly #ttlMs: number;
-  readonly #limits: TimeoutAndSignal;
   readonly #owner: QueueClaimsDeps;
   readonly #stop = new AbortController();
   readonly #giveUp = new AbortController();
@@ -139,13 +137,13 @@ export class QueueWorker<Out> {
     this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
     this.#ttlMs = checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
-    this.#limits = untraced(calls.limits({ signal }));
+    const limits = untraced(calls.limits({ signal }));
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
       send: (operation) =>
         this.#repeat(signal, async () => {
-          const response = await calls.driver.call({ kind: 'repeat', operation }, this.#limits);
+          const response = await calls.driver.call({ kind: 'repeat', operation }, limits);
           throwIfRejected(response);
           return response;
         }),
@@ -175,7 +173,7 @@ export class QueueWorker<Out> {
     const wasClosed = driver.isClosed;
     if (this.#options.signal?.aborted === true) this.stop();
     const forget = driver.onAbort(this.#options.signal, () => this.stop());
-    const repairing = this.#repairSchedules();
+    void this.#repairSchedules();
     while (!signal.aborted) {
       try {
         const terms = untraced({ ttlMs: this.#ttlMs, signal });
@@ -199,21 +197,18 @@ export class QueueWorker<Out> {
     forget();
     await Promise.all(this.#attempts);
     this.#cancelGiveUp?.();
-    this.#giveUp.abort();
-    await repairing;
     if (this.#failure !== null) throw this.#failure.error;
   }
 
-  /** Runs until the worker stops. Never rejects. */
+  /**
+   * Runs until the worker stops, and never rejects. A repair that has begun may outlast the worker, because
+   * the worker of a `take` can be gone in less time than a repair needs.
+   */
   async #repairSchedules(): Promise<void> {
     const { signal } = this.#stop;
     const intervalMs = Math.min(this.#ttlMs, REPAIR_INTERVAL_MS);
     while (!signal.aborted) {
-      await this.#schedules.repairIfDue(
-        intervalMs,
-        () => this.#limits,
-        (error) => this.#reportRepair(error),
-      );
+      await this.#schedules.repairIfDue(intervalMs, (error) => this.#reportRepair(error));
       await this.#calls.pause(intervalMs, { timeoutMs: intervalMs, signal });
     }
   }
@@ -227,7 +222,7 @@ export class QueueWorker<Out> {
     const names = new Set(claims.flatMap(({ job }) => job.state.schedule ?? []));
     if (names.size === 0) return;
     const repairs = Array.from(names, (name) =>
-      this.#schedules.repair(name, () => this.#limits).catch((error: unknown) => this.#reportRepair(error)),
+      this.#schedules.repair(name).catch((error: unknown) => this.#reportRepair(error)),
     );
     await this.#calls.waitAtMost(Promise.all(repairs), {
       timeoutMs: CLAIM_RETRY_DELAY_MS,
@@ -236,7 +231,7 @@ export class QueueWorker<Out> {
   }
 
   #reportRepair(error: unknown): void {
-    if (this.#giveUp.signal.aborted || this.#calls.driver.isClosed) return;
+    if (this.isStopping || this.#calls.driver.isClosed) return;
     this.#report(QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error);
   }
 

@@ -174,8 +174,8 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-schedule-not-repaired',
     effect: 'A schedule that has lost its next job never runs again.',
     file: 'src/client/coordination/queue-worker.ts',
-    find: 'const repairing = this.#repairSchedules();',
-    replace: 'const repairing = undefined;',
+    find: 'void this.#repairSchedules();',
+    replace: '',
     detector: violates('a schedule continues while a worker runs'),
   },
 ];

@@ -248,6 +248,36 @@ test('a slow clock does not repeat a purged occurrence whose worker could not ad
   await workUntilNextRunIs(TOMORROW_NIGHT);
 });
 
+test('after a host whose clock was hours ahead, a schedule runs at half its rate until it is created again', async () => {
+  shiftHostClock(2 * HOUR_MS);
+  await queue.schedule('s', { cron: '* * * * *' }, 'a');
+  await runNextJob();
+  shiftHostClock(-2 * HOUR_MS);
+  expect(await runNextJob()).toBe('2027-01-05T14:02:00.000Z');
+  const [schedule] = await listed();
+  expect(Number(schedule?.nextRunAt) - wallMs).toBe(2 * MINUTE_MS + 1);
+  await queue.unschedule('s');
+  await queue.schedule('s', { cron: '* * * * *' }, 'a');
+  expect(await runNextJob()).toBe('2027-01-05T12:03:00.000Z');
+});
+
+test('a take that is over at once still finishes the repair that it has begun', async () => {
+  await queue.schedule('nightly', NIGHTLY, 'a');
+  await queue.purge();
+  await queue.push('short');
+  const held: (() => void)[] = [];
+  store.scheduleReadResponse = (respond) => held.push(respond);
+  const revoked = new Promise<void>((resolve) => {
+    store.beforeWrite = ({ type }) => type === 'leaseRevoke' && resolve();
+  });
+  await (await queue.take(LONG_TTL)).done();
+  await revoked;
+  await db.put('the revocation has been confirmed', '');
+  store.scheduleReadResponse = (respond) => respond();
+  for (const respond of held) respond();
+  await expect.poll(nextRun).toBe(TONIGHT);
+});
+
 test('after days without workers, there is one late job, and then the next future occurrence', async () => {
   await queue.schedule('nightly', NIGHTLY, 'a');
   passUntil('2027-01-09T12:00:00Z');
