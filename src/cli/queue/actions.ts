@@ -40,11 +40,12 @@ export async function printDeadLetterJobs(
 export async function printSchedules({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
     for await (const schedule of db.queue(name).schedules()) {
-      const { cron, timezone, nextRunAt, status, jobId } = schedule;
-      yield toRow(schedule, [schedule.name, cron, timezone, nextRunAt?.toJSON(), status, jobId]);
+      const { cron, timezone, nextRunAt, status } = schedule;
+      const nextRun = nextRunAt?.toJSON()?.replace(/\.\d+/u, '');
+      yield toRow(schedule, [schedule.name, cron, timezone, nextRun, status]);
     }
   }
-  const count = await out.printMany(['NAME', 'CRON', 'TIME ZONE', 'NEXT RUN', 'STATUS', 'JOB'], rows());
+  const count = await out.printMany(['NAME', 'CRON', 'TIME ZONE', 'NEXT RUN', 'STATUS'], rows());
   if (count === 0 && out.format === 'table') {
     printNotice('no schedules found for this queue; check the name with quorate queue list');
   }
@@ -86,8 +87,8 @@ export async function updateJobs(
   if (counts !== null && counts.waiting + counts.delayed > 0) {
     printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
   }
-  if (restoresJob) printNotice(SCHEDULES_REMAIN);
   await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
+  if (restoresJob) printNotice(SCHEDULES_REMAIN);
 }
 
 export async function purgeQueue(
@@ -97,9 +98,8 @@ export async function purgeQueue(
 ): Promise<void> {
   const queue = db.queue(name);
   const restoresJobs = status !== 'dead' && (await hasSchedule(queue));
-  const count = await queue.purge({ status });
+  await printJobCount(out, 'purged', await queue.purge({ status }));
   if (restoresJobs) printNotice(SCHEDULES_REMAIN);
-  await printJobCount(out, 'purged', count);
 }
 
 /** Returns whether the queue has a schedule, or with `id`, a schedule whose next job that is. */

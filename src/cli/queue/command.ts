@@ -70,7 +70,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     .command('schedules')
     .summary('List schedules and their next runs')
     .description(
-      'List the schedules of a queue. STATUS is that of the next job: delayed until its time, waiting if no worker has claimed it since, or missing until a worker adds it. NEXT RUN is in UTC.',
+      'List the schedules of a queue. NEXT RUN is in UTC. STATUS describes the next job: delayed (not due yet), waiting (due, but no worker has claimed it) or missing (a running worker will add it).',
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .action(async (name: string) => {

@@ -25,7 +25,7 @@ export type CheckedCronSpec = Readonly<Record<keyof CronSpec, string>>;
 
 const MAX_PATTERN_LENGTH = 1_000;
 const PATTERN_HINT =
-  'for example, "0 3 * * *" is every day at 03:00, and "*/5 * * * *" is every five minutes';
+  'the fields are "[second] minute hour day month weekday", such as "0 3 * * MON-FRI" or "*/5 * * * *"';
 
 const CRONER_OPTIONS = {
   // Without a year, a pattern that matches once keeps matching, so a schedule never runs out.
@@ -38,7 +38,10 @@ const CRONER_OPTIONS = {
 
 /** Checks the types, and fills in the time zone. `nextOccurrenceMs` checks the meaning. */
 export function checkCronSpec(spec: CronSpec): CheckedCronSpec {
-  checkNoUnknownFields('a schedule such as { cron: "0 3 * * *" }', spec, ['cron', 'timezone']);
+  checkNoUnknownFields('the second argument of schedule(name, { cron, timezone }, value)', spec, [
+    'cron',
+    'timezone',
+  ]);
   const { cron, timezone = 'UTC' } = spec;
   // croner would take a text with a colon for a single date.
   if (typeof cron !== 'string' || cron.length > MAX_PATTERN_LENGTH || cron.includes(':')) {
@@ -62,7 +65,9 @@ export function nextOccurrenceMs({ cron, timezone }: CheckedCronSpec, afterMs: n
   try {
     next = new Cron(cron, { ...CRONER_OPTIONS, timezone }).nextRun(new Date(afterMs));
   } catch (error) {
-    const reason = isError(error) ? error.message.replace(/^Cron\w+: /u, '') : String(error);
+    const message = isError(error) ? error.message.replace(/^Cron\w+: /u, '') : String(error);
+    // croner's own text would offer a seventh field.
+    const reason = message.includes(' parts') ? 'it must have 5 or 6 fields' : message;
     throw invalidArgumentError(`invalid cron pattern "${cron}": ${reason}`, PATTERN_HINT);
   }
   if (next === null) throw invalidArgumentError(`the cron pattern "${cron}" never matches`, PATTERN_HINT);

@@ -128,12 +128,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Creates or updates a schedule, which adds one job for each time that matches a cron pattern. Every
+   * Creates or updates a schedule, which adds a job at the times that match a cron pattern. Every
    * instance of an application can call this at startup. An identical call only restores a missing job. Any
    * other call also replaces the next job, unless a worker has claimed it.
    *
-   * The workers of the queue keep the schedule going. A run can overlap with the previous one, and after a
-   * time without workers there is one late run. The handler finds the name and the time in `job.schedule`.
+   * The workers of the queue keep the schedule going. A run can overlap with the previous one. While no
+   * worker has a free slot, one job waits, and later occurrences are skipped. The handler finds the name and
+   * the time in `job.schedule`.
    *
    * @param name - The name of the schedule in this queue; 1 to 100 characters.
    * @param spec - The cron pattern and its time zone.

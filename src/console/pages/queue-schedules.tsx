@@ -35,7 +35,7 @@ export function QueueSchedules({ queue }: { readonly queue: string }): VNode | n
                 Name: ({ name }) => <EscapedName text={name} />,
                 Pattern: ({ cron }) => <EscapedName text={cron} />,
                 'Time zone': ({ timezone }) => <EscapedName text={timezone} />,
-                'Next run': (schedule) => <NextRun {...schedule} />,
+                'Next run (local time)': (schedule) => <NextRun {...schedule} />,
                 Job: ({ jobId: job }) =>
                   job === undefined ? '–' : <a href={linkTo('queues', { queue, job })}>{job}</a>,
               }}

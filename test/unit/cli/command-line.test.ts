@@ -146,7 +146,7 @@ test('queue schedules shows the next run, and that a removed job is missing unti
   await schedule();
   const { jobId } = JSON.parse((await quorate('queue schedules reports --output json')).out);
   expect((await quorate('queue schedules reports')).out).toMatch(
-    new RegExp(`^yearly\t0 0 1 1 \\*\tAsia/Tokyo\t\\d{4}-12-31T15:00:00.000Z\tdelayed\t${jobId}\n$`, 'u'),
+    /^yearly\t0 0 1 1 \*\tAsia\/Tokyo\t\d{4}-12-31T15:00:00Z\tdelayed\n$/u,
   );
   for (const command of [`queue remove reports ${jobId}`, 'queue purge reports']) {
     expect(await quorate(command)).toMatchObject({
@@ -154,7 +154,7 @@ test('queue schedules shows the next run, and that a removed job is missing unti
       err: expect.stringContaining('queue unschedule'),
     });
     expect((await quorate('queue schedules reports')).out).toBe(
-      'yearly\t0 0 1 1 *\tAsia/Tokyo\t-\tmissing\t-\n',
+      'yearly\t0 0 1 1 *\tAsia/Tokyo\t-\tmissing\n',
     );
     await schedule();
   }

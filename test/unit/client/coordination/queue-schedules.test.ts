@@ -364,7 +364,7 @@ test.each([
 });
 
 test.each<[string, unknown, string]>([
-  ['s', { cron: '0 3 * *' }, 'invalid cron pattern "0 3 * *"'],
+  ['s', { cron: '0 3 * *' }, 'invalid cron pattern "0 3 * *": it must have 5 or 6 fields'],
   ['s', { cron: '61 * * * *' }, 'Invalid value for minute: 61'],
   ['s', { cron: '0 0 30 2 *' }, 'never matches'],
   ['s', { cron: '0 0 0 1 1 * 2030' }, 'invalid cron pattern'],
