@@ -27,7 +27,8 @@ async function worksOneAtATime(cluster: Cluster): Promise<void> {
   first.signal('SIGCONT');
   await first.waitForStdout(/standing by again\n/u);
   second.signal('SIGKILL');
-  await first.waitForStdout(/standing by again\nleading with token \d+\ncount \d+\n/u);
+  // An increment that was committed before the pause can be printed after it.
+  await first.waitForStdout(/standing by again\n(?:count \d+\n)?leading with token \d+\ncount \d+\n/u);
 }
 
 async function limitsTheRate(cluster: Cluster): Promise<void> {
