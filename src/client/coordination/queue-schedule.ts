@@ -24,7 +24,8 @@ export interface ScheduleInfo {
    *
    * - `delayed`: its time has not come.
    * - `waiting`: it is due, and no worker has claimed it.
-   * - `missing`: there is none, for example after `purge`. A running worker or a call of `schedule` adds it.
+   * - `missing`: there is none, for example after `purge`, or for a moment when a run starts. A running
+   *   worker or a call of `schedule` adds it.
    */
   readonly status: 'delayed' | 'waiting' | 'missing';
   /** The ID of the next job; `undefined` if it is missing. */
