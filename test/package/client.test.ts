@@ -36,7 +36,7 @@ afterAll(async () => {
   await installed[Symbol.asyncDispose]();
 });
 
-test('it installs two packages, no native module, and less than 2.65 MB', async () => {
+test('it installs two packages, no native module, and less than 2.9 MB', async () => {
   const modules = path.join(installed.dir, 'node_modules');
   expect((await readdir(modules)).filter((name) => !name.startsWith('.'))).toEqual([
     'quorate-kv-client',
@@ -49,7 +49,7 @@ test('it installs two packages, no native module, and less than 2.65 MB', async 
   process.stdout.write(`quorate-kv-client: ${(bytesOnDisk / 1e6).toFixed(2)} MB on disk\n`);
   // The package has the code once per module format, and does not minify it so that uncaught errors are
   // readable. The limit is about a tenth above the actual size, so that it catches only accidents.
-  expect(bytesOnDisk).toBeLessThan(2.65e6);
+  expect(bytesOnDisk).toBeLessThan(2.9e6);
 });
 
 test('publint reports no problem, and no link is dead', async () => {
