@@ -7,8 +7,8 @@
  * the handler starts. Running workers also check it periodically, because a worker can die in between, and an
  * operator can remove the job.
  *
- * No occurrence gets two jobs, even if clocks differ. Every push is conditional on the schedule's record, and
- * is for a later occurrence than the last run.
+ * No occurrence gets two jobs while clocks differ by less than `MAX_CLOCK_SKEW_MS`. Every push is conditional
+ * on the schedule's record, and is for a later occurrence than the last run.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { parseJobState, storedJobId } from '../../wire/keys/queue-keys.ts';
