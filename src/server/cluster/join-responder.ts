@@ -23,8 +23,8 @@ interface JoinResponderParts {
   readonly runtime: () => ActiveRuntime | null;
   /** Forwards a request to all connected peers. */
   broadcast(request: JoinRequest): void;
-  /** Called when this node is empty, and the request of `member` shows that a cluster exists. */
-  onClusterFound(member: string): void;
+  /** Called when the request of `member` shows a cluster or a membership that this node has missed. */
+  onGreeted(member: string): void;
 }
 
 export class JoinResponder {
@@ -65,7 +65,11 @@ export class JoinResponder {
     if (retired !== null) {
       return { type: 'reject', code: 'UNAVAILABLE', message: `${nodeId} was retired by quorate recover` };
     }
-    const ordinary = (): PeerMessage => members.respondToJoin(request, runtime(), links);
+    // `forks` calls this only after it has compared the histories, so a node never follows another history.
+    const ordinary = (): PeerMessage => {
+      if (members.recordGreeting(request)) this.#parts.onGreeted(request.nodeId);
+      return members.respondToJoin(request, runtime(), links);
+    };
     const own = directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
     // Without TLS a sender can claim any name, so there is no reason to trust some names less.
@@ -75,7 +79,6 @@ export class JoinResponder {
     if (mayJoin && response.type !== 'admitted' && request.memberSince === null) {
       this.#parts.broadcast(request);
     }
-    if (members.recordJoinRequestWhileEmpty(request)) this.#parts.onClusterFound(request.nodeId);
     return (response.type === 'admitted' ? this.#rejectCopy(request) : null) ?? response;
   }
 

@@ -46,20 +46,18 @@ function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genes
 }
 
 /**
- * Checks that this node has an address for each of the cluster's first voters, from the `peers` setting or
- * from the data directory. Returns an error if an address is missing. Extra nodes in `peers` are allowed.
+ * Returns an error if this node has other voters, but the address of none. Any other list in `peers` is
+ * accepted, because it may name the members after a change that this node has missed.
  */
 function checkPeerAddresses(
-  { peers }: NodeSettings,
+  { id: self, peers }: NodeSettings,
   { genesis, membership }: IdentityRecord,
 ): QuorateError | null {
-  // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists
-  // only after the first membership change.
-  if (genesis === null || membership?.membership.roster !== undefined) return null;
-  const given = peers.map(({ id }) => id);
-  const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);
+  // After the first membership change, the stored membership has a roster with the addresses of all members.
+  if (genesis === null || membership?.membership.roster !== undefined || peers.length > 1) return null;
+  const missing = genesis.voters.filter(({ id }) => id !== self).map(({ id }) => id);
   if (missing.length === 0) return null;
-  const message = `setting "peers" is missing cluster members: ${missing.join(', ')} (configured: ${given.join(', ')})`;
+  const message = `setting "peers" lists only ${self}, and is missing cluster members: ${missing.join(', ')}`;
   const hint =
     'editing peers does not change membership: add the missing addresses; ' +
     'to change membership, see quorate member --help';

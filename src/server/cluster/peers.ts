@@ -201,7 +201,7 @@ export class Peers {
       links: this.#links,
       runtime: () => effects.runtime(),
       broadcast: (request) => this.#broadcastJoinRequest(request),
-      onClusterFound: (member) => {
+      onGreeted: (member) => {
         this.#onExistingClusterFound(member);
         this.#joinScheduler.requestNow();
       },
@@ -314,8 +314,8 @@ export class Peers {
    *
    *   a member, or invited                      everything
    *   a former node, or marked as a node's      its join requests get responses, but cannot stop this node and are not
-   *                                             forwarded, except to claim a registration. An empty node follows its
-   *                                             greeting
+   *                                             forwarded, except to claim a registration. A node that is not
+   *                                             connected to a quorum may follow its greeting (members/greeters.ts)
    *   any other: an unverified peer             changes nothing, and is only told that it is not a member. It claims
    *                                             no registration, since a client could state any address
    */

@@ -41,6 +41,39 @@ test('a returning node finds a leader that it did not know, and a node that was 
   await n4.ready();
 });
 
+// Guarantees: MEMBER-11
+test.for([
+  ['its old --peers', false],
+  ['the current members as --peers', true],
+] as const)(
+  'a node whose peers were all replaced while it was down rejoins with %s',
+  async ([, isUpdated]) => {
+    await using cluster = await startCluster({ tls: true });
+    const run = (line: string): Promise<CommandResult> =>
+      typed(cluster, `${line} --tls ${cluster.backend.clientKeys}`);
+    const n3 = cluster.node('n3');
+    await n3.stop();
+    for (const id of ['n4', 'n5']) {
+      const node = await cluster.backend.addNode(id);
+      node.launch();
+      await asksToJoin(node);
+      expect(await run(`member add ${id}`)).toMatchObject({ code: 0 });
+      await node.ready();
+    }
+    for (const id of ['n1', 'n2']) {
+      expect(await run(`member remove ${id}`)).toMatchObject({ code: 0 });
+      await cluster.node(id).kill9();
+    }
+    const current = ['n3', 'n4', 'n5'].map((id) => `${id}=${cluster.node(id).peer}`).join();
+
+    await n3.start(isUpdated ? n3.args.with(n3.args.indexOf('--peers') + 1, current) : n3.args);
+
+    await cluster.node('n4').kill9();
+    const db = await cluster.connect({ only: [n3] });
+    await db.put('quorum', 'needs n3', { timeoutMs: 30_000 });
+  },
+);
+
 test('a running node that has written snapshots is removed and added again, and writes snapshots again', async () => {
   await using cluster = await startCluster({ args: ['--snapshot-log-bytes', String(1_024 * 1_024)] });
   const [node = expect.unreachable('two followers')] = await cluster.followers();

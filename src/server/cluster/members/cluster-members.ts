@@ -12,7 +12,7 @@ import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
-import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
+import { isQuorum, membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
@@ -35,12 +35,13 @@ import {
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../../wire/versions.ts';
-import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import { isName } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { NodeDirectory } from '../../runtime/host/node-host.ts';
 import { genesisMembership } from './genesis-members.ts';
+import { Greeters } from './greeters.ts';
 import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
 import { type MemberNumberInputs, memberNumberOf } from './member-numbers.ts';
@@ -100,8 +101,7 @@ export class ClusterMembers {
   /** The membership of the genesis record, once there is one. Every write asks for its feature level. */
   #initialMembers: MembershipAt | null = null;
   readonly #moved = new MovedMembers();
-  /** The addresses of the members that have greeted this node while it was empty, by name. */
-  readonly #greeters = new Map<string, string>();
+  readonly #greeters = new Greeters();
   /** The zone that each connected node has reported in its hello. */
   readonly #reportedZones = new Map<MemberId, string | null>();
   /**
@@ -206,10 +206,22 @@ export class ClusterMembers {
   onLinkUp(peer: MemberId, zone: string | null): void {
     this.#withoutData.delete(peer);
     this.#reportedZones.set(peer, isName(zone) ? zone : null);
+    if (this.#isConnectedToQuorum) this.#greeters.clear();
   }
 
   onLinkDown(peer: MemberId): void {
     this.#reportedZones.delete(peer);
+  }
+
+  /** Whether this node and the connected ones are a quorum of the newest membership. */
+  get #isConnectedToQuorum(): boolean {
+    const { newest } = this;
+    const isConnected = (id: MemberId): boolean => id === this.#self || this.#reportedZones.has(id);
+    return newest !== null && isQuorum(newest.membership, isConnected);
+  }
+
+  get #self(): MemberId {
+    return memberId(this.#settings.id, this.#directory.identity.incarnation);
   }
 
   #updateLinks(links: MemberLinks): void {
@@ -280,28 +292,25 @@ export class ClusterMembers {
       ...peers.map(({ id }) => id),
       ...this.#memberRecords.map(({ id }) => nodeNameOf(id)),
       ...(this.known?.peers ?? []).map(({ id }) => id),
-      ...this.#greeters.keys(),
+      ...this.#greeters.names,
     ]);
     return [...names].filter((name) => name !== self).flatMap((name) => this.#addressesOf(name));
   }
 
   /**
-   * Handles the join request of another node while this node is empty. Returns true if the sender belongs to
-   * a cluster with this node's cluster name, or did. If it is a member, this node sends it join requests from
+   * Handles a join request as a greeting (greeters.ts). Returns true if the sender knows of a cluster or a
+   * membership that this node has missed. If the sender is a member, this node sends it join requests from
    * now on.
    */
-  recordJoinRequestWhileEmpty({
-    clusterName,
-    clusterId,
-    nodeId,
-    address,
-    memberSince,
-  }: JoinRequest): boolean {
+  recordGreeting({ clusterName, clusterId, nodeId, address, memberSince }: JoinRequest): boolean {
     const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
-    if (this.#genesis !== null || clusterId === null || !isValid) return false;
-    // The number of addresses is limited, because any process that reaches the peer port can send a greeting.
-    const isBelowLimit = this.#greeters.has(nodeId) || this.#greeters.size < MAX_MEMBERS;
-    if (memberSince !== null && isBelowLimit) this.#greeters.set(nodeId, address);
+    if (!isValid || clusterId === null) return false;
+    const genesis = this.#genesis;
+    if (genesis !== null) {
+      const hasJoinedLater = clusterId === genesis.clusterId && (memberSince ?? 0) > this.index;
+      if (!hasJoinedLater || this.#isConnectedToQuorum) return false;
+    }
+    if (memberSince !== null) this.#greeters.add(nodeId, address);
     return true;
   }
 
@@ -505,7 +514,7 @@ export class ClusterMembers {
       ...records,
       ...settings,
       ...this.#moved.addressesOf(name),
-      this.#greeters.get(name) ?? '',
+      this.#greeters.addressOf(name) ?? '',
     ]);
     found.delete('');
     return [...found].map((address) => ({ id: name, address: parseEndpoint(address) }));
@@ -538,7 +547,7 @@ export class ClusterMembers {
 
   /** Returns the zone with which a member runs, or else its zone in the roster; null if it has none. */
   #zoneOf(id: MemberId): string | null {
-    if (id === memberId(this.#settings.id, this.#directory.identity.incarnation)) return this.#settings.zone;
+    if (id === this.#self) return this.#settings.zone;
     const reported = this.#reportedZones.get(id);
     if (reported !== undefined) return reported;
     return this.#memberRecords.find((each) => each.id === id)?.zone ?? null;

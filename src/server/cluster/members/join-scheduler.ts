@@ -6,8 +6,8 @@
  *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
  *                                      or this node was replaced or removed
  *   a member is not connected          this node may have moved, and the member still uses its old address
- *                                      (moved-members.ts). Or the member has lost its data: the request then greets it,
- *                                      which tells it that the cluster exists and where to ask
+ *                                      (moved-members.ts). Or the member has lost its data, or has missed changes of
+ *                                      members: the request then greets it, which tells it where to ask (greeters.ts)
  */
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import type { MembershipAt } from '../../../raft/contract/membership.ts';

@@ -8,6 +8,7 @@ import {
   type MembershipRuntime,
 } from '../../../../src/server/cluster/members/cluster-members.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
+import { MAX_MEMBERS } from '../../../../src/server/config/setting-kinds.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { IdentityRecord } from '../../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../../src/transport/index.ts';
@@ -312,4 +313,52 @@ test('a node believes in a recovered cluster only at an address of its roster, n
   expect(n1.linked?.peers).toContainEqual({ id: 'n3', address: { host: 'rehearsal', port: 7401 } });
   expect(n1.members.rosterContaining('rehearsal:7401')).toBeNull();
   expect(n1.members.rosterContaining('n3:7401')).not.toBeNull();
+});
+
+const GREETING: JoinRequest = {
+  ...QUESTION,
+  clusterId: 'c'.repeat(32),
+  nodeId: 'n5',
+  incarnation: incarnationOf('n5'),
+  address: 'n5:7401',
+  memberSince: 41,
+};
+
+/** Returns n3 after the removal of n4 at index 40. */
+function absentNode(): Node {
+  return new Node('n3', 'n1 n2 n3', 'n1 n2 n3', { index: 40, membership: membershipOf('n1 n2 n3') });
+}
+
+const askedBy = ({ members }: Node): string => members.others.map(({ id }) => id).join(' ');
+
+test.each<[string, Partial<JoinRequest>, string]>([
+  ['asks a member that joined later', {}, 'n1 n2 n5'],
+  ['ignores a removed member', { nodeId: 'n4', memberSince: 30 }, 'n1 n2'],
+  ['ignores a node that is not a member yet', { memberSince: null }, 'n1 n2'],
+  ['ignores a member of another cluster, such as a recovered one', { clusterId: 'd'.repeat(32) }, 'n1 n2'],
+  ['ignores an invalid address', { address: 'foo^bar:7401' }, 'n1 n2'],
+])('a node that is connected to no member %s', (_, greeting, asked) => {
+  const n3 = absentNode();
+  n3.members.recordGreeting({ ...GREETING, ...greeting });
+  expect(askedBy(n3)).toBe(asked);
+});
+
+test('a node forgets and ignores greetings while it is connected to a quorum', () => {
+  const n3 = absentNode();
+  n3.members.recordGreeting(GREETING);
+  n3.members.onLinkUp(idOf('n1'), null);
+  expect(askedBy(n3)).toBe('n1 n2');
+  n3.members.recordGreeting(GREETING);
+  n3.members.onLinkDown(idOf('n1'));
+  expect(askedBy(n3)).toBe('n1 n2');
+});
+
+test('greetings under many names neither fill the memory nor shut out a member', () => {
+  const n3 = absentNode();
+  for (let count = 0; count < 1_000; count += 1) {
+    n3.members.recordGreeting({ ...GREETING, nodeId: `x${count}` });
+  }
+  n3.members.recordGreeting(GREETING);
+  expect(n3.members.others).toHaveLength(2 + MAX_MEMBERS);
+  expect(askedBy(n3)).toContain('n5');
 });

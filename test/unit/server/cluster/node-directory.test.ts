@@ -12,14 +12,25 @@ const genesis = {
   voters: ['1', '2', '3'].map((digit) => ({ id: `n${digit}`, incarnation: digit.repeat(32) })),
 };
 
-test('an initial node does not open its data directory if --peers omits another initial member', async () => {
+function openWith(peers: string): Promise<unknown> {
   const identity = { ...newIdentity('n3', () => Buffer.alloc(16, 0x33)), genesis };
   const directory = { identity: { ...identity, membership: genesisMembership(genesis) }, close: () => {} };
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
   const host = { openDirectory: () => Promise.resolve(directory) } as unknown as NodeHost;
-  const flags = { id: 'n3', data: '/nowhere', cluster: 'test', peers: 'n2=n2:7401,n3=n3:7401' };
+  const flags = { id: 'n3', data: '/nowhere', cluster: 'test', peers };
   const settings = resolveSettings({
     flags: { ...flags, client: 'localhost:7400', peer: 'localhost:7401' },
   });
-  await expect(openNodeDirectory(host, settings)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+  return openNodeDirectory(host, settings);
+}
+
+test('an initial member does not open its data directory if --peers lists no other node', async () => {
+  await expect(openWith('n3=n3:7401')).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
 });
+
+test.each(['n3=n3:7401,n4=n4:7401,n5=n5:7401', 'n2=n2:7401,n3=n3:7401'])(
+  'an initial member accepts --peers %s, which may follow a change that it has missed',
+  async (peers) => {
+    await expect(openWith(peers)).resolves.toBeDefined();
+  },
+);
