@@ -26,6 +26,7 @@ const EDGES = [
   ...jobs(4_001, 4, { minutes: 0.5, load: 'light', size: 1, kinds: ['growth', 'older-copies'] }),
   ...jobs(4_005, 2, { minutes: 0.5, load: 'light', kinds: ['rolling-replacement', 'restored-backup'] }),
   ...jobs(4_007, 2, { minutes: 0.5, load: 'light', kinds: ['second-init', 'emptied-directories'] }),
+  ...jobs(4_009, 2, { minutes: 1, load: 'light', kinds: ['replaced-peers'] }),
   ...jobs(1, 16, { minutes: 0.6, load: 'light', kinds: ['recover'] }),
   ...jobs(4_201, 1, { minutes: 0.5, load: 'light', kinds: ['other-rules'] }),
   ...jobs(4_301, 1, { minutes: 0.5, load: 'light', kinds: ['import'] }),

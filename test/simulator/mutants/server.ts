@@ -141,6 +141,14 @@ export const SERVER: readonly Mutant[] = [
     },
   },
   {
+    name: 'server-greeting-ignored',
+    effect: 'A node whose peers were all replaced while it was down never learns where the cluster is.',
+    file: 'src/server/cluster/members/cluster-members.ts',
+    find: 'if (!hasJoinedLater || this.#isConnectedToQuorum) return false;',
+    replace: 'if (hasJoinedLater || this.#isConnectedToQuorum) return false;',
+    detector: { firstSeed: 4_009, simulator: { minutes: 1, load: 'light', kinds: ['replaced-peers'] } },
+  },
+  {
     name: 'server-lost-read-index-not-retried',
     effect:
       'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',

@@ -17,6 +17,7 @@ import type { ClientOperation, History } from '../../linearizability/index.ts';
 import { CLIENTS_SERVED_INVARIANT } from '../../workload/bulk-client.ts';
 import { CALL_DEADLINE_INVARIANT } from '../../workload/recording/call-recorder.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
+import { removesMembers } from '../plan/faults.ts';
 import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { CommittedArchive } from './committed-archive.ts';
@@ -40,7 +41,7 @@ export class SingleHistoryChecks {
   constructor(plan: RunPlan, initialMembers: readonly MemberId[]) {
     this.#plan = plan;
     const boundedAge = new BoundedStaleness((fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
-    const hasRemovals = plan.faults.some(({ spec }) => spec.kind === 'other members');
+    const hasRemovals = plan.faults.some(removesMembers);
     const placed = new VoterPlacementInvariant({ zones: zonesOf(plan), hasRemovals });
     this.#invariants = new Invariants(initialMembers, { ...plan.timing, others: plan.spares }, [
       new ClaimedRegistrations(),

@@ -19,6 +19,7 @@ import {
   interruptSnapshotTransfers,
   keepRequestingPlacement,
   onCorruptionTrigger,
+  replacePeersOf,
   retryMemberChange,
 } from './triggered-faults.ts';
 
@@ -186,6 +187,11 @@ export class SimulatedFaultInjector {
         return this.#directories.replaceWithCopy(node, spec.of);
       case 'rolling replacement':
         return this.#directories.replaceOneByOne(node, active);
+      case 'replaced peers': {
+        const stop = replacePeersOf(node, this.#targets, () => this.#endFault(active));
+        if (stop !== null) active.cleanups.push(stop);
+        return stop !== null;
+      }
       case 'second init':
         return this.#targets.inits.sendInit(node);
       case 'growth':

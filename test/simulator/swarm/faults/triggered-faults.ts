@@ -11,7 +11,7 @@ import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { awaitsPromotion, findUnclaimedRegistration } from '../../../../src/wire/names/registrations.ts';
 import type { DiskWriteStage } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { FaultSpec } from '../plan/faults.ts';
+import { type FaultSpec, SPARE_NODE_COUNT } from '../plan/faults.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
 type FaultSpecOfKind<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K }>;
@@ -136,6 +136,43 @@ export function retryMemberChange(
   request();
   return () => {
     isOver = true;
+  };
+}
+
+/**
+ * Kills a member, adds two other nodes, and removes its former peers one by one. Calls `done` when those have
+ * given up their data, so that none of them can report the new members. Returns null, and does nothing, if the
+ * cluster cannot spare the member or has no nodes to add.
+ */
+export function replacePeersOf(
+  absent: SimulatedNode,
+  targets: Pick<FaultTargets, 'kernel' | 'nodes' | 'corrupt' | 'members'>,
+  done: () => void,
+): RemoveTrigger | null {
+  const { kernel, nodes, members } = targets;
+  const former = members().filter((node) => node !== absent);
+  const added = nodes.filter((node) => !members().includes(node)).slice(0, SPARE_NODE_COUNT);
+  const isPossible = former.length >= MIN_VOTERS && added.length === SPARE_NODE_COUNT;
+  if (!isPossible || !members().includes(absent)) return null;
+  absent.crash('kill');
+  let current: SimulatedNode | undefined;
+  let stopChange: RemoveTrigger | undefined;
+  let cancelPoll: RemoveTrigger | undefined;
+  const poll = (): void => {
+    const toAdd = added.find(({ running }) => running?.status().hasVote !== true);
+    const next = toAdd ?? former.find((node) => members().includes(node));
+    if (next !== current) {
+      current = next;
+      stopChange?.();
+      stopChange = next && retryMemberChange(next, targets, toAdd === undefined ? undefined : 'add');
+    }
+    const isDone = next === undefined && !former.some(({ disk }) => disk.knowsItsCluster);
+    cancelPoll = kernel.schedule(RETRY_MS, isDone ? done : poll);
+  };
+  poll();
+  return () => {
+    stopChange?.();
+    cancelPoll?.();
   };
 }
 

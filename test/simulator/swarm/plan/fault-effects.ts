@@ -4,17 +4,22 @@
  */
 import { type DiskFaults, HEALTHY_DISK } from '../../disk/index.ts';
 import type { DuplicateRate } from '../../network/network-conditions.ts';
-import type { FaultSpec, ScheduledFault } from './faults.ts';
+import type { FaultKind, FaultSpec, ScheduledFault } from './faults.ts';
+
+const WAITING_KINDS: readonly FaultKind[] = [
+  'crash in truncation',
+  'left behind',
+  'broken transfer',
+  'rolling replacement',
+  'replaced peers',
+];
 
 /**
  * Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the
  * latest.
  */
 export function waitsForEvent(spec: FaultSpec): boolean {
-  if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(spec.kind)) {
-    return true;
-  }
-  return spec.kind === 'corruption' && spec.moment !== 'at once';
+  return WAITING_KINDS.includes(spec.kind) || (spec.kind === 'corruption' && spec.moment !== 'at once');
 }
 
 /**

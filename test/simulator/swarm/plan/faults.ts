@@ -255,6 +255,11 @@ export type FaultSpec =
     }
   /** Adds a spare node with `member add`. The initial members keep their original list of peers. */
   | { readonly kind: 'growth'; readonly target: FaultTarget }
+  /**
+   * Kills the node, adds two other nodes, removes all of its former peers, and then starts it unchanged. It
+   * knows no current member.
+   */
+  | { readonly kind: 'replaced peers'; readonly target: FaultTarget }
   /** Runs `init` on this node while the first `init` has not finished. */
   | { readonly kind: 'second init'; readonly target: FaultTarget }
   /** Kills the nodes in `group` and empties their directories, even if they are a majority. */
@@ -299,6 +304,11 @@ export interface ScheduledFault {
   readonly spec: FaultSpec;
 }
 
+/** Whether the fault removes members and adds spare nodes. */
+export function removesMembers({ spec }: ScheduledFault): boolean {
+  return spec.kind === 'other members' || spec.kind === 'replaced peers';
+}
+
 export const FAULT_KINDS: readonly FaultKind[] = [
   'crash',
   'crash at step',
@@ -338,6 +348,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'second init',
   'emptied directories',
   'rolling replacement',
+  'replaced peers',
   'older copies',
   'restored backup',
   'zone down',

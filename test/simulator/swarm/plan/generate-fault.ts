@@ -162,6 +162,7 @@ export function generateFaultSpec(
     case 'growth':
     case 'second init':
     case 'rolling replacement':
+    case 'replaced peers':
     case 'stop':
     case 'sleep':
     case 'clog':

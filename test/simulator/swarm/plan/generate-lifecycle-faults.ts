@@ -15,6 +15,7 @@ const PERCENT_OF = [
   ['second init', 25],
   ['emptied directories', 15],
   ['rolling replacement', 12],
+  ['replaced peers', 10],
   ['older copies', 20],
   ['restored backup', 12],
   ['other rules', 10],

@@ -12,7 +12,7 @@ import { RandomSource } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED_READ_LEVELS } from '../../workload/requests/read-levels.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
-import { FAULT_KINDS, SPARE_NODE_COUNT } from './faults.ts';
+import { FAULT_KINDS, removesMembers, SPARE_NODE_COUNT } from './faults.ts';
 import { EXTRA_FAULT_KINDS, generateExtraFaults, generateFloodSettings } from './generate-extra-faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
 import { generateImpairments } from './generate-impairments.ts';
@@ -204,9 +204,7 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
       size: options.size,
     }),
   ];
-  const nodes = faults.some(({ spec }) => spec.kind === 'other members')
-    ? size + SPARE_NODE_COUNT
-    : edges.grown;
+  const nodes = faults.some(removesMembers) ? size + SPARE_NODE_COUNT : edges.grown;
   const zoning = zones === null ? null : buildZoneLayout(zones, { timing });
   const tuning = scaleReplicationWindow(zoning, source.stream('tuning').pick(TUNINGS));
   const scaling = source.stream('near the byte limits');

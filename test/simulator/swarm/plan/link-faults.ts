@@ -102,6 +102,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'second init':
     case 'emptied directories':
     case 'rolling replacement':
+    case 'replaced peers':
     case 'restored backup':
     case 'zone down':
     case 'other placement':

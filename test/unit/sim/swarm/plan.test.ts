@@ -92,7 +92,7 @@ describe('a simulation plan', () => {
     const plans = SEEDS.map((seed) => generatePlan(seed));
     for (const plan of plans) {
       expect(plan.spares > 0).toBe(
-        kindsOf([plan]).some((kind) => ['other members', 'growth'].includes(kind)),
+        kindsOf([plan]).some((kind) => ['other members', 'replaced peers', 'growth'].includes(kind)),
       );
     }
     expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.5 * SEEDS.length);
