@@ -292,10 +292,12 @@ export const statusSchema = fields({
   /** JavaScript heap usage; null if the heap is not monitored. */
   heap: v.nullable(
     fields({
-      /** The heap size after the last full garbage collection. */
+      /** The heap size after the last full garbage collection, plus the memory of keys outside the heap. */
       liveBytes: v.number(),
       /** The usable heap size, derived from V8's heap limit and the available memory. */
       limitBytes: v.number(),
+      /** Which of the two sets `limitBytes`. */
+      limitedBy: v.picklist(['memory', 'v8']),
     }),
   ),
   /** The members that are known to be under memory pressure, including this node. */

@@ -85,3 +85,9 @@ export const LOW_SPACE_CLEAR_FACTOR: number = 5 / 4;
 
 /** A certificate or token counts as expiring soon from this long before its end. */
 export const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;
+
+/**
+ * The Node.js option that lifts V8's heap limit above that of a node, which is half of the memory. The image
+ * and the systemd unit set it, because a process cannot change that limit once it runs.
+ */
+export const UNLIMITED_HEAP_FLAG = '--max-old-space-size=65536';

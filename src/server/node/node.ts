@@ -183,7 +183,9 @@ export class RunningNode {
     });
     const post = (event: LoopEvent): void => this.#lifecycle?.post(event);
     const heap = host.openHeap?.() ?? null;
-    this.#heap = heap === null ? null : new HeapMonitor({ heap, clock: host.clock, log: this.#log, post });
+    const keyCount = (): number => this.#lifecycle?.runtime?.machine.keyCount ?? 0;
+    this.#heap =
+      heap === null ? null : new HeapMonitor({ heap, keyCount, clock: host.clock, log: this.#log, post });
     // Avoid an unhandled rejection if nothing awaits `ready`. The same error is reported through `failed`.
     this.#ready.promise.catch(() => {});
   }

@@ -5,13 +5,15 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 
-import { connect } from '../../../src/client/index.ts';
+import { connect, QuorateError } from '../../../src/client/index.ts';
 import { minMemoryFor } from '../../../src/server/config/memory-allocation.ts';
+import { UNLIMITED_HEAP_FLAG } from '../../../src/wire/node-defaults.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { MemoryLimit } from '../../support/harness/memory-limit.ts';
 
 const MIB = 1_024 * 1_024;
 const WRITERS = 16;
+const KEYS_PER_TXN = 100;
 
 interface Load {
   readonly maxValueBytes: number;
@@ -28,7 +30,7 @@ const LOADS: readonly Load[] = [
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_USAGE = 2;
 
-/** One node with limited memory, which includes the system's cache of its files. */
+/** One node with limited memory, which includes the system's cache of its files, and the image's heap flag. */
 class SmallNode implements AsyncDisposable {
   readonly #limit: MemoryLimit;
   readonly cluster: Cluster;
@@ -41,7 +43,8 @@ class SmallNode implements AsyncDisposable {
   static async of(bytes: number, maxValueBytes: number): Promise<SmallNode> {
     const limit = await MemoryLimit.of(bytes / MIB);
     const args = ['--max-value-bytes', String(maxValueBytes)];
-    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.dir, args }));
+    const env = { NODE_OPTIONS: UNLIMITED_HEAP_FLAG };
+    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.dir, args, env }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -72,6 +75,43 @@ test.for(LOADS)(
     await cluster.startAll();
     expect(await db.count({ prefix: '' })).toBe(keys);
     await db.close();
+  },
+);
+
+test.for([16, 1_000])(
+  'a node with 256 MiB rejects keys of %i bytes before the kernel kills it, and restarts with them',
+  async (keyBytes) => {
+    await using running = await SmallNode.of(256 * MIB, 64 * 1_024);
+    const { cluster } = running;
+    await cluster.startAll();
+    const db = await cluster.connect();
+    let next = 0;
+    const putNewKeys = async (): Promise<boolean> => {
+      const first = next;
+      next += KEYS_PER_TXN;
+      const keys = Array.from({ length: KEYS_PER_TXN }, (_, at) => String(first + at).padEnd(keyBytes, 'k'));
+      try {
+        // The SDK repeats a rejected write until its deadline, so the deadline is short.
+        await db.txn({ do: keys.map((key) => ({ put: key, value: 'value' })) }, { timeoutMs: 2_000 });
+      } catch (error) {
+        if (!QuorateError.is(error)) throw error;
+        return error.code !== 'NO_SPACE';
+      }
+      return true;
+    };
+    const fill = async (): Promise<void> => {
+      let hasRoom = true;
+      while (hasRoom && cluster.alive.length > 0) hasRoom = await putNewKeys();
+    };
+
+    await Promise.all(Array.from({ length: WRITERS }, fill));
+
+    expect(cluster.alive).toHaveLength(1);
+    const { keyCount, heap } = await cluster.node('n1').status();
+    expect(heap).toMatchObject({ limitBytes: 128 * MIB, limitedBy: 'memory' });
+    await cluster.node('n1').kill9();
+    await cluster.startAll();
+    expect(await db.count({ prefix: '' })).toBeGreaterThanOrEqual(keyCount);
   },
 );
 

@@ -3,17 +3,19 @@
  * size that survived the last full garbage collection. The caller can request a full collection, which V8
  * runs incrementally.
  */
-import { totalmem } from 'node:os';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
+import { hostMemoryBytes } from '../../config/host-memory.ts';
 import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
 
 /**
- * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not
- * sufficient, because V8 ignores container limits below 512 MiB.
+ * The share of the machine's or container's memory that the heap may use. V8's own limit can be far higher:
+ * V8 ignores container limits below 512 MiB, and the image and the systemd unit lift its limit on purpose.
  */
 const HEAP_SHARE = 1 / 2;
+/** The memory that Node.js and LevelDB need beside the heap. It lowers that share only below 160 MiB. */
+const MIN_NATIVE_BYTES = 80 * 1_024 * 1_024;
 /**
  * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot
  * use it.
@@ -35,6 +37,7 @@ const DEFAULT_TRIGGER = 0;
 
 export class V8HeapMeter implements HeapMeter {
   readonly limitBytes: number;
+  readonly limitedBy: HeapMeter['limitedBy'];
   readonly #observer = new PerformanceObserver((list) => {
     const kinds = list.getEntries().map(gcKindOf);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#onMajorGc();
@@ -47,10 +50,12 @@ export class V8HeapMeter implements HeapMeter {
   #isGcRequested = false;
 
   constructor() {
-    const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
     const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
-    const oldBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags);
-    this.limitBytes = Math.min(oldBytes - MAX_PROMOTED_BYTES, memoryBytes * HEAP_SHARE);
+    const v8Bytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags) - MAX_PROMOTED_BYTES;
+    const memoryBytes = hostMemoryBytes();
+    const shareBytes = Math.min(memoryBytes * HEAP_SHARE, memoryBytes - MIN_NATIVE_BYTES);
+    this.limitBytes = Math.min(v8Bytes, shareBytes);
+    this.limitedBy = v8Bytes < shareBytes ? 'v8' : 'memory';
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
@@ -83,12 +88,12 @@ export class V8HeapMeter implements HeapMeter {
 /**
  * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
  * together, and the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is
- * dangerous for small heaps, so a `--max-old-space-size` in `flags` is read directly. The last one counts.
+ * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. The smallest counts,
+ * so that `NODE_OPTIONS` can lower the size on the image's command line.
  */
 export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/gu)].at(-1)?.[1];
-  const givenBytes = Number(given ?? 0) * 1_024 * 1_024;
-  return Math.min(heapLimitBytes - YOUNG_BYTES, givenBytes > 0 ? givenBytes : Infinity);
+  const sizes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=0*([1-9]\d*)/gu)];
+  return Math.min(heapLimitBytes - YOUNG_BYTES, ...sizes.map(([, mib]) => Number(mib) * 1_024 * 1_024));
 }
 
 function setMarkingTriggers(percent: number): void {

@@ -6,6 +6,9 @@
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
  *                                              no longer   short            V8 terminates the process
  *                                              short
+ *
+ * Usage includes the memory that keys take outside V8's heap. With short keys that is the larger part, so the
+ * kernel would otherwise kill a container whose heap is far from full.
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';
@@ -31,10 +34,17 @@ const POLLS_PER_REPORT = 4;
 export const PRESSURE_THRESHOLD_RATIO = 0.75;
 const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
+/**
+ * The memory of a key outside V8's heap: about 90 bytes for its row and its hash table slot, and 120 for the
+ * change that wrote it. Values have their own budget.
+ */
+export const OFF_HEAP_BYTES_PER_KEY = 210;
+
 export type HeapStatus = NonNullable<NodeStatus['heap']>;
 
 interface HeapMonitorParts {
   readonly heap: HeapMeter;
+  readonly keyCount: () => number;
   readonly clock: Pick<HostClock, 'schedule'>;
   readonly log: Logger;
   readonly post: (event: LoopEvent) => void;
@@ -42,6 +52,7 @@ interface HeapMonitorParts {
 
 export class HeapMonitor {
   readonly #heap: HeapMeter;
+  readonly #keyCount: () => number;
   readonly #clock: Pick<HostClock, 'schedule'>;
   readonly #log: Logger;
   readonly #post: (event: LoopEvent) => void;
@@ -54,19 +65,35 @@ export class HeapMonitor {
   #pollsSinceCollection = 0;
   #cancelPoll: Cancel = () => {};
 
-  constructor({ heap, clock, log, post }: HeapMonitorParts) {
+  constructor({ heap, keyCount, clock, log, post }: HeapMonitorParts) {
     this.#heap = heap;
+    this.#keyCount = keyCount;
     this.#clock = clock;
     this.#log = log;
     this.#post = post;
   }
 
   get status(): HeapStatus {
-    return { liveBytes: this.#heap.lastFullGc().bytes, limitBytes: this.#heap.limitBytes };
+    const { limitBytes, limitedBy } = this.#heap;
+    return { liveBytes: this.#liveBytes, limitBytes, limitedBy };
+  }
+
+  /** The usage after the last full garbage collection. */
+  get #liveBytes(): number {
+    return this.#heap.lastFullGc().bytes + this.#offHeapBytes;
+  }
+
+  /** The present usage, including garbage. */
+  get #usedBytes(): number {
+    return this.#heap.usedBytes() + this.#offHeapBytes;
+  }
+
+  get #offHeapBytes(): number {
+    return OFF_HEAP_BYTES_PER_KEY * this.#keyCount();
   }
 
   start(): void {
-    const isClose = !this.#isLow && this.#heap.usedBytes() >= LOW_SPACE_CLEAR_FACTOR * this.#heap.limitBytes;
+    const isClose = !this.#isLow && this.#usedBytes >= LOW_SPACE_CLEAR_FACTOR * this.#heap.limitBytes;
     this.#cancelPoll = this.#clock.schedule(isClose ? FAST_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#poll);
   }
 
@@ -79,8 +106,8 @@ export class HeapMonitor {
     this.start();
     this.#pollsSinceCollection += 1;
     // Skip the garbage collection if heap usage, garbage included, is below the pressure threshold.
-    if (!this.#isLow && this.#heap.usedBytes() < PRESSURE_THRESHOLD_RATIO * this.#heap.limitBytes) return;
-    const { bytes, collections } = this.#heap.lastFullGc();
+    if (!this.#isLow && this.#usedBytes < PRESSURE_THRESHOLD_RATIO * this.#heap.limitBytes) return;
+    const { collections } = this.#heap.lastFullGc();
     if (this.#awaitedSince === null) {
       if (this.#isLow && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postPressureEvent();
       if (this.#isLow && this.#pollsSinceCollection < POLLS_BETWEEN_COLLECTIONS) return;
@@ -89,7 +116,7 @@ export class HeapMonitor {
     } else if (collections > this.#awaitedSince) {
       this.#awaitedSince = null;
       this.#pollsSinceCollection = 0;
-      this.#updatePressure(bytes);
+      this.#updatePressure(this.#liveBytes);
     }
   };
 

@@ -187,6 +187,8 @@ export function randomUint32(host: NodeHost): number {
 export interface HeapMeter {
   /** The heap limit in bytes. If the heap needs more than this, the process crashes. */
   readonly limitBytes: number;
+  /** What sets `limitBytes`: the memory of the host or container, or V8's `--max-old-space-size`. */
+  readonly limitedBy: 'memory' | 'v8';
   /** Returns the bytes in use on the heap, including garbage that is not collected yet. */
   usedBytes(): number;
   /**

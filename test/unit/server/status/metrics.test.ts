@@ -77,7 +77,7 @@ test.each([
   { fuller: 'nothing', freeBytes: null, liveBytes: 75, quota: null },
 ])('the quota of etcd follows $fuller', ({ freeBytes, liveBytes, quota }) => {
   const values = { memoryBytes: 40_000, coldBytes: 60_000, memoryReads: 0, coldReads: 0, budgetBytes: 0 };
-  const heap = { liveBytes, limitBytes: 1_000 };
+  const heap = { liveBytes, limitBytes: 1_000, limitedBy: 'memory' } as const;
   expect(quotaBytes({ values, freeBytes, reserveBytes: 100, heap })).toBe(quota);
 });
 

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 
-import { HeapMonitor, POLL_INTERVAL_MS } from '../../../../../src/server/maintenance/space/heap-monitor.ts';
+import {
+  HeapMonitor,
+  OFF_HEAP_BYTES_PER_KEY,
+  POLL_INTERVAL_MS,
+} from '../../../../../src/server/maintenance/space/heap-monitor.ts';
 import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
 import type { FullGcStats, HeapMeter } from '../../../../../src/server/runtime/host/node-host.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
@@ -12,6 +16,7 @@ const AMPLE = { type: 'space', of: 'memory', isLow: false };
 /** A heap with this amount in use, part of which is garbage. */
 class Heap implements HeapMeter {
   readonly limitBytes = LIMIT;
+  readonly limitedBy = 'memory';
   liveBytes = 100;
   garbageBytes = 0;
   isAsked = false;
@@ -45,11 +50,13 @@ class Watched {
   readonly heap = new Heap();
   readonly posted: LoopEvent[] = [];
   readonly watch: HeapMonitor;
+  keyCount = 0;
 
   constructor() {
     const log = { error: nothing, warn: nothing, info: nothing, debug: nothing };
     this.watch = new HeapMonitor({
       heap: this.heap,
+      keyCount: () => this.keyCount,
       clock: this.clock,
       log,
       post: (event) => this.posted.push(event),
@@ -100,6 +107,17 @@ test('a node is under memory pressure while its live heap is nearly full, and re
   const after = node.posted.length;
   node.poll(100);
   expect(node.posted).toHaveLength(after);
+});
+
+test('the memory of keys outside the heap causes memory pressure, until they are deleted', () => {
+  const node = new Watched();
+  node.keyCount = Math.ceil(700 / OFF_HEAP_BYTES_PER_KEY);
+  node.poll(3);
+  expect(node.posted).toEqual([SHORT]);
+  expect(node.watch.status.liveBytes).toBeGreaterThanOrEqual(800);
+  node.keyCount = 0;
+  node.poll(100);
+  expect(node.posted.at(-1)).toEqual(AMPLE);
 });
 
 test('a heap that is close to the threshold is found to be full within 50 ms', () => {
