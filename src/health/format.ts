@@ -23,8 +23,10 @@ export function formatFreeSpace({ freeBytes }: NodeStatus): string {
   return freeBytes === null ? '-' : formatSize(freeBytes);
 }
 
+/** Formats a size, rounded down: `640 KiB`, `512 MiB`, `1.5 GiB` or `78 GiB`. */
 export function formatSize(bytes: number): string {
   if (bytes < MIB) return `${Math.floor(bytes / KIB)} KiB`;
   if (bytes < GIB) return `${Math.floor(bytes / MIB)} MiB`;
+  if (bytes < 10 * GIB) return `${(Math.floor((10 * bytes) / GIB) / 10).toFixed(1)} GiB`;
   return `${Math.floor(bytes / GIB)} GiB`;
 }

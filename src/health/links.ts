@@ -53,6 +53,9 @@ function checkLinkBetween(
   }
   if (there === back) return 'missing';
   const [connected, disconnected] = there ? [one, other] : [other, one];
+  if (!isConnectedTo(connected.status, disconnected.id)) {
+    return describeUnlisted(facts, connected, disconnected);
+  }
   const what = `the connection from ${connected.id} to ${disconnected.id} is half-open: packets are being dropped in one direction`;
   return {
     cause: 'link-one-way',
@@ -60,6 +63,13 @@ function checkLinkBetween(
     what,
     command: probePeerCommand(facts, disconnected.id, connected.id),
   };
+}
+
+/** Describes two nodes that are not connected, of which only `listing` has the other as a member. */
+function describeUnlisted(facts: HealthCheckInput, other: RespondingNode, listing: RespondingNode): Finding {
+  const what = `${listing.id} lists ${other.id} as a member, but not the reverse: one of them has missed a membership change. If this persists, restart that node with the current members in --peers, and ${NETWORK_ADVICE}`;
+  const command = probePeerCommand(facts, listing.id, other.id);
+  return { cause: 'link-missing', nodes: [listing.id, other.id].toSorted(), what, command };
 }
 
 /** A node that does not list `to` as a member yet is not expected to be connected to it. */

@@ -1,7 +1,7 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
 
 import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
-import { LOW_SPACE_CLEAR_FACTOR } from '../wire/node-defaults.ts';
+import { LOW_SPACE_CLEAR_FACTOR, UNLIMITED_HEAP_FLAG } from '../wire/node-defaults.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
@@ -139,12 +139,13 @@ export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
-    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Add memory, or delete keys and discard all history with quorate compact --all`;
+    const statuses = facts.responding.flatMap(({ id, status }) => (nodes.includes(id) ? [status] : []));
+    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Delete keys and discard all history with quorate compact --all, or ${describeHeapRemedy(statuses)}`;
     return [{ cause: 'memory-full', nodes, what, command: withHostComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
     if (!status.lowMemoryMembers.includes(id)) return checkMemoryHigh(status);
-    const what = `memory pressure on ${id}: ${formatHeapUsage(status)}`;
+    const what = `memory pressure on ${id}: ${formatHeapUsage(status)}. Delete keys, or ${describeHeapRemedy([status])}`;
     return { cause: 'memory-pressure', nodes: [id], what, command: withHostComment(id, 'free -m') };
   });
 }
@@ -152,8 +153,15 @@ export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
 function checkMemoryHigh(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
-  const what = `high memory usage on ${id}: ${formatHeapUsage(status)}. Add memory or delete keys before writes are rejected`;
+  const what = `high memory usage on ${id}: ${formatHeapUsage(status)}. Before writes are rejected, delete keys or ${describeHeapRemedy([status])}`;
   return [{ cause: 'memory-high', nodes: [id], what, command: null }];
+}
+
+/** Where V8 sets the limit, more memory alone may not help: its default stays near 2 GiB up to 12 GiB. */
+function describeHeapRemedy(statuses: readonly NodeStatus[]): string {
+  return statuses.some(({ heap }) => heap?.limitedBy === 'v8')
+    ? `restart with NODE_OPTIONS=${UNLIMITED_HEAP_FLAG}, which lets the heap use half of the memory, and add memory if that is not enough`
+    : 'add memory';
 }
 
 function formatHeapUsage({ heap }: NodeStatus): string {

@@ -11,7 +11,7 @@ const REQUEST_TIME = { fromMs: 1_000_000, untilMs: 1_000_010 };
 
 export type Change = Readonly<Record<string, unknown>>;
 
-function memberOf(id: string): NodeStatus['members'][number] {
+export function memberOf(id: string): NodeStatus['members'][number] {
   const host = `10.0.0.${id.slice(1)}`;
   return {
     id,

@@ -20,6 +20,7 @@ import {
   GONE,
   HOUR_MS,
   IDS,
+  memberOf,
   tablesWith,
   withoutLinksTo,
   withRoles,
@@ -101,7 +102,10 @@ const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
 const EMPTY = { phase: 'starting', awaitsInit: true, clusterId: null, role: 'follower', leader: null };
 const SHORT = { lowDiskMembers: ['n2'] };
-const FILLED = { lowMemoryMembers: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes: 256 * MIB } };
+const FILLED = {
+  lowMemoryMembers: ['n2'],
+  heap: { liveBytes: 200 * MIB, limitBytes: 256 * MIB, limitedBy: 'memory' },
+};
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
@@ -316,9 +320,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'memory that fills up',
-      { n2: { heap: { liveBytes: 61, limitBytes: 100 } } },
+      { n2: { heap: { liveBytes: 61, limitBytes: 100, limitedBy: 'memory' } } },
       ['memory-high n2'],
-      { n2: { heap: { liveBytes: 60, limitBytes: 100 } } },
+      { n2: { heap: { liveBytes: 60, limitBytes: 100, limitedBy: 'memory' } } },
     ],
     ['no capacity to spare', all({ utilization: 0.6 }), ['capacity-low'], all({ utilization: 0.5 })],
     ['no drill', all({ drillMsAgo: 91 * DAY_MS }), ['drill-overdue'], all({ drillMsAgo: 89 * DAY_MS })],
@@ -695,6 +699,23 @@ test.each([
   expect(unhealthyReason(report)).toBeNull();
   expect(unhealthyReasonWithout(report, ['n3'])).toBeNull();
   expect(drillRejectionReason(report)).toContain('memory pressure');
+});
+
+test.each([
+  ['memory', /1\.5 GiB of 2\.0 GiB heap in use.*, or add memory$/u],
+  ['v8', /or restart with NODE_OPTIONS=--max-old-space-size=65536/u],
+])('the advice for a full heap that is limited by %s raises that limit', (limitedBy, advice) => {
+  const heap = { liveBytes: 1_540 * MIB, limitBytes: 2_048 * MIB, limitedBy };
+  const [finding] = examine(clusterOf(all({ heap, lowMemoryMembers: IDS, rejectsGrowth: true })));
+  expect(finding?.what).toMatch(advice);
+});
+
+test('a node that does not know a new member is reported as such, and not as packet loss', () => {
+  const n3 = { members: [memberOf('n1'), memberOf('n3')] };
+  const findings = examine(clusterOf({ n2: withoutLinksTo('n3'), n3 }));
+  expect(findings.map(({ what }) => what)).toEqual([
+    expect.stringMatching(/^n2 lists n3 as a member, but not the reverse.*--peers/u),
+  ]);
 });
 
 test('a leader that only its followers hear is reported as unresponsive, and fails the checks', () => {
