@@ -7,6 +7,8 @@ FROM ${BASE_IMAGE}
 # Memory is taken in huge pages, and kept: a tenth less processor time.
 ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.trim_threshold=268435456:glibc.malloc.mmap_threshold=33554432
 ENV NODE_ENV=production
+# Lifts V8's heap limit, which stays near 2 GiB up to 12 GiB of memory. A node limits its own heap to half of the memory.
+ENV NODE_OPTIONS=--max-old-space-size=65536
 WORKDIR /app
 COPY . ./
 
@@ -37,5 +39,6 @@ HEALTHCHECK --interval=5s --timeout=3s --start-period=10s \
 
 # The process is the container's first and handles SIGTERM itself: a leader transfers leadership before it stops.
 STOPSIGNAL SIGTERM
-ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]
+# The heap flag is repeated, because monitoring agents replace NODE_OPTIONS.
+ENTRYPOINT ["node", "--max-old-space-size=65536", "/app/dist/bin/quorate.js"]
 CMD ["start"]

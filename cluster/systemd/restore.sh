@@ -53,8 +53,10 @@ trap 'rm -rf "$work"; echo "$outcome" >&2' EXIT
 trap 'exit 1' HUP INT TERM
 
 on_all true
-# The command's closing advice is what this script does next.
-quorate snapshot restore "$@" --dir "$work/nodes" --cluster "$cluster" --peers "$(echo "$members" | tr ' ' ,)" \
+# The command's closing advice is what this script does next. The command loads all keys, so
+# V8's heap limit is lifted as in quorate.service.
+NODE_OPTIONS="--max-old-space-size=65536 ${NODE_OPTIONS-}" \
+  quorate snapshot restore "$@" --dir "$work/nodes" --cluster "$cluster" --peers "$(echo "$members" | tr ' ' ,)" \
   >/dev/null 2>"$work/report" || fail "$(cat "$work/report")"
 sed '/^Copy each directory/,$d' "$work/report" >&2
 printf 'This replaces all data of %s. To continue, type the cluster name (%s): ' "$members" "$cluster" >&2

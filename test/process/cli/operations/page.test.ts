@@ -205,7 +205,7 @@ async function secure(operator: Operator): Promise<void> {
     await operator.follow('Restart a node', { node: N1 });
     await operator.follow('Rolling upgrade', { node: N2 });
     await operator.follow('Rollback', { node: N2 });
-    await enlargeHeap(operator);
+    await expectHeapLimitedByMemory(operator);
     await replaceDisk(operator);
   } finally {
     await writer.stop();
@@ -220,12 +220,9 @@ async function secure(operator: Operator): Promise<void> {
   );
 }
 
-/** Restarts n3. */
-async function enlargeHeap(operator: Operator): Promise<void> {
-  await operator.follow('Memory is full');
-  await operator.site.type(UNTIL_HEALTHY);
-  const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
-  expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
+async function expectHeapLimitedByMemory({ site }: Operator): Promise<void> {
+  const status = `curl --noproxy "*" --silent ${certificateOf('root')} https://${N3}:7400/v1/status`;
+  expect(JSON.parse(await site.type(status))).toMatchObject({ heap: { limitedBy: 'memory' } });
 }
 
 async function replaceDisk(operator: Operator): Promise<void> {
