@@ -40,8 +40,13 @@ run_in() {
   kubectl exec "$target" --container=restore -- "$@"
 }
 
-# await_pod POD HINT
+# await_pod POD HINT: keeps waiting for an unschedulable pod, because an autoscaler may add a worker for it.
 await_pod() {
+  if ! kubectl wait --for=condition=PodScheduled "pod/$1" --timeout=5s >/dev/null 2>&1; then
+    reason=$(kubectl get "pod/$1" --output='jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}')
+    [ -z "$reason" ] || printf '%s\n' "The pod $1 cannot be scheduled: $reason" "$2" \
+      'Waiting for up to five minutes. Press Ctrl-C to stop.' >&2
+  fi
   kubectl wait --for=condition=Ready "pod/$1" --timeout=5m >/dev/null && return
   kubectl get events --field-selector="involvedObject.name=$1" >&2
   fail "The pod $1 did not start. $2"
@@ -87,12 +92,12 @@ manifest=$(config "$source-trial-pod")
 printf '%s\n' "$manifest" | kubectl create --filename=- >/dev/null ||
   fail "If an earlier run was killed, delete its pods: kubectl delete pod --ignore-not-found $all_pods"
 own_pods=$all_pods
-await_pod "$trial" 'It needs the resources of a node, and the backup volume if you restore from it. Stopping the release frees both.'
+await_pod "$trial" "A restore from /backups needs the backup volume and its worker. To restore a local file instead, see $GUIDE#restore-options."
 
 report=$(kubectl exec --stdin "$trial" --container=restore -- \
   quorate snapshot restore "$@" --data /data --cluster "$name" --peers "$first_peer" 2>&1 >/dev/null) ||
   fail "$report
-The trial restore failed. If it was killed, raise resources.limits.memory, or free disk space on the worker."
+The trial restore failed. If it was killed, raise resources.limits.memory, or free memory or disk space on the worker."
 # The command's closing advice does not apply to scratch space.
 printf '%s\n' "$report" | sed '/^Start the node/d'
 if $is_dry_run; then

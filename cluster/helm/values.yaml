@@ -23,7 +23,7 @@ stopped: false
 # Node settings, for example { QUORATE_LOG_LEVEL: debug }.
 env: {}
 storage: { size: 20Gi, className: "" }
-# For each node, and for a restore.
+# For each node. The limits also apply to a restore.
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }

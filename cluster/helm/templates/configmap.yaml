@@ -30,7 +30,7 @@ data:
     {{- include "quorate.override" (list (include "quorate.trialPod" (list . "backups")) $trialOverride) | nindent 4 }}
   {{- end }}
 
-{{/* Holds the trial restore in scratch space, with the resources of a node. Takes (list $ SOURCE), where SOURCE is "backups" or "stdin". */}}
+{{/* Holds the trial restore in scratch space. Takes (list $ SOURCE), where SOURCE is "backups" or "stdin". */}}
 {{- define "quorate.trialPod" -}}
 {{- $hasBackups := eq (last .) "backups" -}}
 {{- with first . -}}
@@ -57,7 +57,6 @@ spec:
               matchLabels: {{ include "quorate.labels" (list . "backup") }}
   containers:
     - {{- include "quorate.restoreContainer" . | nindent 6 }}
-      resources: {{ toJson .Values.resources }}
       volumeMounts:
         - { name: data, mountPath: /data }
         - { name: tmp, mountPath: /tmp }
@@ -90,10 +89,6 @@ spec:
   {{- include "quorate.placement" (list . "restore") | nindent 2 }}
   containers:
     - {{- include "quorate.restoreContainer" . | nindent 6 }}
-      resources:
-        # Small, so that the pod fits on the worker that runs the trial restore.
-        requests: { cpu: 10m, memory: 64Mi }
-        limits: {{ toJson (.Values.resources).limits }}
       volumeMounts:
         - { name: data, mountPath: /data }
   volumes:
@@ -106,4 +101,8 @@ spec:
 name: restore
 {{ include "quorate.container" . }}
 command: [node, -e, "setInterval(() => {}, 60_000)"]
+resources:
+  # Small, so that the pod fits beside a serving node. If the worker runs out of memory, this pod is then stopped first.
+  requests: { cpu: 100m, memory: 16Mi }
+  limits: {{ toJson (.Values.resources).limits }}
 {{- end }}

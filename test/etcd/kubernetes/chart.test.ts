@@ -33,6 +33,7 @@ import { Store } from './support/store.ts';
 import { expectUploadToBucket } from './support/upload.ts';
 
 const NODES = 'app.kubernetes.io/component=node';
+const BACKUP = 'app.kubernetes.io/component=backup';
 const UPGRADE = 'helm upgrade quorate cluster/helm --reset-then-reuse-values';
 const RESTORE = 'sh cluster/helm/restore.sh quorate';
 const PODS = '/api/v1/namespaces/store/pods';
@@ -90,8 +91,12 @@ beforeEach(() => {
 test('three pods wait until quorate init, through a forwarded port, bootstraps the cluster', async () => {
   await runbook.follow('Install', { last: 1 });
   await kubectl('label', 'namespace/store', 'pod-security.kubernetes.io/enforce=restricted');
+  // On three workers, the backup volume is beside a node.
+  await kubectl('cordon', 'm4', 'm5');
   await runbook.follow('Install', { first: 2, last: 4 });
   await untilPods(3, ({ status }) => status.phase === 'Running');
+  await untilBackupPodScheduled(true);
+  await kubectl('uncordon', 'm4', 'm5');
   await reserveProcessors(5);
 
   await runbook.follow('Install', { first: 5 });
@@ -107,6 +112,20 @@ test('status --check reaches every node from another namespace', async () => {
   expect(await quorate('status', '--check', '--output', 'table')).toMatch(
     /quorate-0.*quorate-1.*quorate-2/su,
   );
+});
+
+test('a trial restore reports that it cannot be scheduled, and then runs beside a serving node', async () => {
+  await untilArchived();
+  await kubectl('cordon', '--selector=kubernetes.io/hostname');
+
+  const printed = await runbook.shell(`${RESTORE} /backups --dry-run 2>&1 | while read -r line; do
+    echo "$line"
+    case $line in Waiting*) kubectl uncordon --selector=kubernetes.io/hostname ;; esac
+  done`);
+
+  expect(printed).toMatch(/cannot be scheduled: .*unschedulable.*The trial restore succeeded/su);
+  await untilWhole(3);
+  await expectNoFailedCall();
 });
 
 test('the diagnosis runs in the backup container, even if a sidecar was injected before it', async () => {
@@ -193,12 +212,16 @@ test('a crashing pod gets new values before the healthy pods restart, and no cal
 
 test('draining two workers pauses between their nodes, and no call fails', async () => {
   const workers = (await untilPods(3, isReady)).slice(1).map(({ spec }) => spec.nodeName);
+  // The first pod can return only to its volume, and the second drain waits for it.
+  const uncordonFirstWorker = async (): Promise<void> => {
+    await untilPods(3, ({ metadata, status }) => metadata.name !== 'quorate-1' || status.phase === 'Pending');
+    await kubectl('uncordon', ...workers.slice(0, 1));
+  };
 
   await expectPausesBetween(['quorate-1', 'quorate-2'], async () => {
     // The selector spares the client, which no controller would restart.
-    await runbook.follow('Drain a worker', {
-      replace: ['WORKER', `${workers.join(' ')} --pod-selector=${NODES}`],
-    });
+    const replace = ['WORKER', `${workers.join(' ')} --pod-selector=${NODES}`] as const;
+    await Promise.all([runbook.follow('Drain a worker', { replace }), uncordonFirstWorker()]);
     await kubectl('uncordon', ...workers);
   });
 
@@ -489,29 +512,37 @@ test('the only survivor recovers the cluster while the other pods cannot start, 
   expect(await scanKeys()).toBe(keys);
 });
 
-test('the pod of a dead worker moves to another worker, with its volume', async () => {
+test("a dead worker's node and backup pod get new volumes, but not before they need them", async () => {
+  const heading = 'Replace a dead worker';
   const client = await plane.api.get<Pod>('/api/v1/namespaces/apps/pods/client');
   const workers = (await untilPods(3, isReady)).map(({ spec }) => spec.nodeName);
   // The guide forwards a port to quorate-0, so that pod must survive.
   const dead = workers[1] === client.spec.nodeName ? 2 : 1;
   const worker = workers[dead] ?? '';
-  const listVolumes = (): Promise<string> => kubectl('get', 'pvc', '--output=jsonpath={..volumeName}');
-  const volumes = await listVolumes();
+  await moveBackupVolumeTo(worker);
+  const keys = await scanKeys();
+  const backupVolume = await directoryOfClaim('quorate-backup');
   const replace = ['WORKER', worker] as const;
-  expect(await runbook.paste('Replace a dead worker', { replace })).not.toContain('tainted');
+  expect(await runbook.paste(heading, { replace })).not.toMatch(/tainted|deleted/u);
   await machines.find(({ id }) => id === worker)?.kill9();
-  // Kubernetes still reports the dead pod as ready. The backup pod may have run on that worker too.
-  const healthyPod = ['quorate-1', `quorate-${3 - dead}`] as const;
-  expect(await runbook.paste('Replace a volume', { replace: healthyPod, withoutBackupPod: true })).toContain(
+  // Kubernetes still reports the dead pod as ready.
+  expect(await runbook.paste('Replace a volume', forPodWithoutBackupPod(3 - dead))).toContain(
     'unhealthy without',
   );
   await kubectl('wait', 'statefulset/quorate', '--for=jsonpath={.status.readyReplicas}=2', TIMEOUT);
 
-  await runbook.follow('Replace a dead worker', { replace });
+  await runbook.follow(heading, { last: 1, replace });
+  await untilPods(3, (pod) => isReady(pod) || pod.status.phase === 'Pending');
+  await untilBackupPodScheduled(false);
+  expect(await runbook.paste(heading, { first: 2, last: 2 }), 'a node is down').not.toContain('deleted');
+  await runbook.follow('Replace a volume', forPodWithoutBackupPod(dead));
+  await runbook.follow(heading, { first: 2 });
 
   await untilPods(3, ({ spec }) => spec.nodeName !== worker);
   await untilWhole(3);
-  expect(await listVolumes()).toBe(volumes);
+  expect(await scanKeys()).toBe(keys);
+  expect(await directoryOfClaim('quorate-backup')).not.toBe(backupVolume);
+  await untilArchived();
 });
 
 test('a subchart runs on one worker with another user and a sidecar, and its notes bootstrap it with access rules', async () => {
@@ -532,7 +563,7 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
     enabled: true,
     image: { repository: `unreachable.example/${QUORATE_REPOSITORY}`, tag: packageJson.version },
     podAntiAffinityPreset: 'soft',
-    resources: { requests: { cpu: '100m' } },
+    resources: { requests: { cpu: '100m', memory: '512Mi' } },
     podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 1_000_680_000 },
     serviceAccount: { create: true },
     backup: { enabled: true, podTemplate: { spec: { containers: [sidecar] } } },
@@ -590,6 +621,27 @@ function timeOfLine(log: string, text: string): number {
 
 async function untilBackupPodRuns(): Promise<void> {
   await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
+}
+
+/** Waits until the scheduler has placed the backup pod, or has failed to. */
+async function untilBackupPodScheduled(isScheduled: boolean): Promise<void> {
+  const wait = ['wait', 'pod', `--selector=${BACKUP}`, `--for=condition=PodScheduled=${isScheduled}`];
+  // The command fails if the pod does not exist yet, or is replaced meanwhile.
+  await waitFor(wait.join(' '), () => kubectl(...wait, '--timeout=5s'), WAIT_TIMEOUT_MS);
+}
+
+/** Adapts a step to the node with this number, and to a backup pod that is down. */
+function forPodWithoutBackupPod(index: number) {
+  return { replace: ['quorate-1', `quorate-${index}`], withoutBackupPod: true } as const;
+}
+
+/** Replaces the backup volume with an empty one on this worker. */
+async function moveBackupVolumeTo(worker: string): Promise<void> {
+  await kubectl('cordon', `--selector=kubernetes.io/hostname!=${worker}`);
+  await kubectl('delete', 'pvc,pod', `--selector=${BACKUP}`);
+  await runbook.shell(UPGRADE);
+  await untilBackupPodRuns();
+  await kubectl('uncordon', '--selector=kubernetes.io/hostname');
 }
 
 /** Returns the names of the snapshots on the backup volume, oldest first. */

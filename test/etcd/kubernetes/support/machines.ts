@@ -1,6 +1,7 @@
 /** Machines for pods, each with containerd, a kubelet and kube-proxy; their DNS server and their volumes. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
+import { availableParallelism, totalmem } from 'node:os';
 import path from 'node:path';
 
 import { CNI_PLUGINS } from '../../../support/engine/system-packages.ts';
@@ -12,7 +13,10 @@ import type { Host, Network } from './network.ts';
 
 const BOOT = path.join(import.meta.dirname, 'boot.sh');
 const OWN_NAMESPACES = ['--mount', '--uts', '--pid', '--fork', '--mount-proc', '--kill-child'];
-const VOLUMES = 32;
+/** No provisioner runs, and a released volume is not reused. */
+const VOLUMES_PER_MACHINE = 16;
+/** What each machine offers to the scheduler, whatever the size of the host. */
+const ALLOCATABLE = { cores: 2, memoryBytes: 4 * 2 ** 30 };
 const CGROUPS = '/sys/fs/cgroup';
 /** containerd puts the containers of a kubelet here, if the kubelet does not manage control groups. */
 const CGROUP = 'k8s.io';
@@ -28,9 +32,9 @@ export async function startMachines(
 ): Promise<SupervisedProcess[]> {
   await writeImages(network.path('images'));
   await startDns(network, plane);
-  await plane.apply(...(await createVolumes(network)));
   const hosts: Host[] = [];
   for (let number = 1; number <= count; number += 1) hosts.push(await network.addHost(`m${number}`));
+  await plane.apply(...(await createLocalStorage(network, hosts)));
   const machines: SupervisedProcess[] = [];
   for (const host of hosts) {
     for (const other of hosts) {
@@ -112,6 +116,10 @@ async function configure(dir: string, host: Host, dns: Host): Promise<void> {
     resolvConf: '',
     // Changed Secrets reach the pods at this interval.
     syncFrequency: '10s',
+    systemReserved: {
+      cpu: String(Math.max(0, availableParallelism() - ALLOCATABLE.cores)),
+      memory: String(Math.max(0, totalmem() - ALLOCATABLE.memoryBytes)),
+    },
     // The kubelets share one kernel and one disk, so none of them may manage these.
     cgroupDriver: 'cgroupfs',
     cgroupsPerQOS: false,
@@ -141,22 +149,30 @@ async function startDns(network: Network, { kubeconfig }: ControlPlane): Promise
   network.process('coredns').spawn(network.hub.command(programOf('coredns'), ['-conf', file]));
 }
 
-/**
- * Returns volumes that every machine can mount, like network disks. Their kind is `local`, because `hostPath`
- * ignores `fsGroup`.
- */
-async function createVolumes(network: Network): Promise<object[]> {
-  const everywhere = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
-  const volumes = Array.from({ length: VOLUMES }, async (_, index) => {
-    const name = `volume-${index}`;
-    await mkdir(network.path(name));
-    const spec = {
-      capacity: { storage: '100Gi' },
-      accessModes: ['ReadWriteOnce'],
-      local: { path: network.path(name) },
-      nodeAffinity: { required: { nodeSelectorTerms: [everywhere] } },
-    };
-    return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec };
-  });
-  return await Promise.all(volumes);
+/** Returns a default storage class, and volumes of it that only one machine each can mount. */
+async function createLocalStorage(network: Network, hosts: readonly Host[]): Promise<object[]> {
+  const storageClass = {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name: 'local', annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } },
+    provisioner: 'kubernetes.io/no-provisioner',
+    volumeBindingMode: 'WaitForFirstConsumer',
+  };
+  const objects: object[] = [storageClass];
+  for (const host of hosts) {
+    const onHost = { key: 'kubernetes.io/hostname', operator: 'In', values: [host.name] };
+    for (let index = 0; index < VOLUMES_PER_MACHINE; index += 1) {
+      const name = `${host.name}-volume-${index}`;
+      await mkdir(network.path(name));
+      const spec = {
+        storageClassName: storageClass.metadata.name,
+        capacity: { storage: '100Gi' },
+        accessModes: ['ReadWriteOnce'],
+        local: { path: network.path(name) },
+        nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onHost] }] } },
+      };
+      objects.push({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec });
+    }
+  }
+  return objects;
 }
