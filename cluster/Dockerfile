@@ -7,7 +7,7 @@ FROM ${BASE_IMAGE}
 # Memory is taken in huge pages, and kept: a tenth less processor time.
 ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.trim_threshold=268435456:glibc.malloc.mmap_threshold=33554432
 ENV NODE_ENV=production
-# Lifts V8's heap limit, which stays near 2 GiB up to 12 GiB of memory. A node limits its own heap to half of the memory.
+# Lifts V8's heap limit, which is about 2 GiB with up to 12 GiB of memory. A node limits its own heap to half of the memory.
 ENV NODE_OPTIONS=--max-old-space-size=65536
 WORKDIR /app
 COPY . ./

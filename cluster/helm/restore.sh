@@ -56,7 +56,7 @@ require_stopped() {
   replicas=$(kubectl get "statefulset/$name" --output='jsonpath={.spec.replicas}')
   [ "$replicas" = 0 ] || fail "$name is not stopped. Upgrade the release with --set stopped=true."
   kubectl wait --for=delete --timeout=2m $(seq -f "pod/$name-%g" 0 4) >/dev/null ||
-    fail "A node may still be running. If its worker is dead, see $GUIDE#replace-a-dead-worker."
+    fail "A node may still be running. If its worker is dead, see step 1 of $GUIDE#replace-a-dead-worker."
 }
 
 is_dry_run=false
@@ -92,7 +92,7 @@ manifest=$(config "$source-trial-pod")
 printf '%s\n' "$manifest" | kubectl create --filename=- >/dev/null ||
   fail "If an earlier run was killed, delete its pods: kubectl delete pod --ignore-not-found $all_pods"
 own_pods=$all_pods
-await_pod "$trial" "A restore from /backups needs the backup volume and its worker. To restore a local file instead, see $GUIDE#restore-options."
+await_pod "$trial" "It needs a schedulable worker. For /backups, that worker must be able to mount the backup volume: if it is dead, restore a local file ($GUIDE#restore-options)."
 
 report=$(kubectl exec --stdin "$trial" --container=restore -- \
   quorate snapshot restore "$@" --data /data --cluster "$name" --peers "$first_peer" 2>&1 >/dev/null) ||
@@ -115,7 +115,7 @@ for index in 4 3 2 1 0; do
     config first-claim | kubectl create --filename=-
   fi
   printf '%s\n' "$manifest" | sed "s/@INDEX@/$index/g" | kubectl create --filename=- >/dev/null
-  await_pod "$trial-$index" "If its volume is permanently lost, delete pvc/data-$name-$index and rerun the command."
+  await_pod "$trial-$index" "Uncordon or restart the worker with its volume. If the volume is permanently lost, delete pvc/data-$name-$index and rerun the command."
   indexes="$indexes $index"
 done
 

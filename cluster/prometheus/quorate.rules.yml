@@ -265,7 +265,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the backup directory of {{ $labels.job }} is unusable, or continuous archiving lags by more than a minute"
-          description: "On Kubernetes, if the backup pod is Pending, see docs/operate/kubernetes.md#replace-a-dead-worker"
+          description: "On Kubernetes, if the backup pod's worker is dead, see docs/operate/kubernetes.md#replace-a-dead-worker"
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       # The queues whose names Prometheus may not read share one series without the label `queue`.

@@ -157,7 +157,7 @@ function checkMemoryHigh(status: NodeStatus): readonly Finding[] {
   return [{ cause: 'memory-high', nodes: [id], what, command: null }];
 }
 
-/** Where V8 sets the limit, more memory alone may not help: its default stays near 2 GiB up to 12 GiB. */
+/** Where V8 sets the limit, more memory alone may not help: its default is about 2 GiB with 4 to 12 GiB. */
 function describeHeapRemedy(statuses: readonly NodeStatus[]): string {
   return statuses.some(({ heap }) => heap?.limitedBy === 'v8')
     ? `restart with NODE_OPTIONS=${UNLIMITED_HEAP_FLAG}, which lets the heap use half of the memory, and add memory if that is not enough`

@@ -232,7 +232,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_heap_live_bytes',
     type: 'gauge',
-    help: 'Heap usage after the last full garbage collection, or at startup. Includes the memory of keys outside the heap.',
+    help: 'Heap usage after the last full garbage collection, or at startup. Includes the native memory of keys.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.liveBytes),
   },
   {

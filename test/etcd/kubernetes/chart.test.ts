@@ -523,7 +523,12 @@ test("a dead worker's node and backup pod get new volumes, but not before they n
   const keys = await scanKeys();
   const backupVolume = await directoryOfClaim('quorate-backup');
   const replace = ['WORKER', worker] as const;
-  expect(await runbook.paste(heading, { replace })).not.toMatch(/tainted|deleted/u);
+  // A drain also makes the backup pod unschedulable.
+  await kubectl('drain', worker, `--pod-selector=${BACKUP}`, '--delete-emptydir-data');
+  await untilBackupPodScheduled(false);
+  expect(await runbook.paste(heading, { last: 2, replace })).not.toMatch(/tainted|deleted/u);
+  await kubectl('uncordon', worker);
+  await untilBackupPodRuns();
   await machines.find(({ id }) => id === worker)?.kill9();
   // Kubernetes still reports the dead pod as ready.
   expect(await runbook.paste('Replace a volume', forPodWithoutBackupPod(3 - dead))).toContain(
@@ -534,9 +539,11 @@ test("a dead worker's node and backup pod get new volumes, but not before they n
   await runbook.follow(heading, { last: 1, replace });
   await untilPods(3, (pod) => isReady(pod) || pod.status.phase === 'Pending');
   await untilBackupPodScheduled(false);
-  expect(await runbook.paste(heading, { first: 2, last: 2 }), 'a node is down').not.toContain('deleted');
+  expect(await runbook.paste(heading, { first: 2, last: 2, replace }), 'a node is down').not.toContain(
+    'deleted',
+  );
   await runbook.follow('Replace a volume', forPodWithoutBackupPod(dead));
-  await runbook.follow(heading, { first: 2 });
+  await runbook.follow(heading, { first: 2, replace });
 
   await untilPods(3, ({ spec }) => spec.nodeName !== worker);
   await untilWhole(3);

@@ -89,7 +89,7 @@ export class V8HeapMeter implements HeapMeter {
  * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
  * together, and the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is
  * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. The smallest counts,
- * so that `NODE_OPTIONS` can lower the size on the image's command line.
+ * so that `NODE_OPTIONS` can lower the size on the command line of the image or the unit.
  */
 export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
   const sizes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=0*([1-9]\d*)/gu)];

@@ -185,7 +185,7 @@ export function randomUint32(host: NodeHost): number {
 }
 
 export interface HeapMeter {
-  /** The heap limit in bytes. If the heap needs more than this, the process crashes. */
+  /** The heap limit in bytes. Above it, V8 or the kernel may terminate the process. */
   readonly limitBytes: number;
   /** What sets `limitBytes`: the memory of the host or container, or V8's `--max-old-space-size`. */
   readonly limitedBy: 'memory' | 'v8';

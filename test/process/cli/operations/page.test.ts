@@ -205,7 +205,7 @@ async function secure(operator: Operator): Promise<void> {
     await operator.follow('Restart a node', { node: N1 });
     await operator.follow('Rolling upgrade', { node: N2 });
     await operator.follow('Rollback', { node: N2 });
-    await expectHeapLimitedByMemory(operator);
+    await addMemory(operator);
     await replaceDisk(operator);
   } finally {
     await writer.stop();
@@ -220,9 +220,11 @@ async function secure(operator: Operator): Promise<void> {
   );
 }
 
-async function expectHeapLimitedByMemory({ site }: Operator): Promise<void> {
+/** Restarts n3. */
+async function addMemory(operator: Operator): Promise<void> {
+  await operator.follow('Memory is full');
   const status = `curl --noproxy "*" --silent ${certificateOf('root')} https://${N3}:7400/v1/status`;
-  expect(JSON.parse(await site.type(status))).toMatchObject({ heap: { limitedBy: 'memory' } });
+  expect(JSON.parse(await operator.site.type(status))).toMatchObject({ heap: { limitedBy: 'memory' } });
 }
 
 async function replaceDisk(operator: Operator): Promise<void> {
