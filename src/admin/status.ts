@@ -292,7 +292,7 @@ export const statusSchema = fields({
   /** JavaScript heap usage; null if the heap is not monitored. */
   heap: v.nullable(
     fields({
-      /** The heap size after the last full garbage collection, plus the memory of keys outside the heap. */
+      /** The heap size after the last full garbage collection, plus the state's native memory. */
       liveBytes: v.number(),
       /** The usable heap size, derived from V8's heap limit and the available memory. */
       limitBytes: v.number(),

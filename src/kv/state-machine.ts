@@ -132,6 +132,11 @@ export class StateMachine {
     return this.#state.tables.records.size;
   }
 
+  /** Returns the number of history events in memory that are older than the newest `retainedBytes`. */
+  eventsBeyond(retainedBytes: number): number {
+    return this.#state.tables.history.eventsBeyond(retainedBytes);
+  }
+
   /** How many of the keys have a deadline. */
   get expiringKeyCount(): number {
     return this.#state.tables.records.expiring.size;

@@ -275,9 +275,13 @@ export class KeyHistory {
    * be compacted before its watches have got it.
    */
   revisionKeeping(retainedBytes: number): Revision {
+    const count = this.eventsBeyond(retainedBytes);
+    return count === 0 ? 0 : this.events.revision(this.events.front + count - 1) - 1;
+  }
+
+  eventsBeyond(retainedBytes: number): number {
     const { events } = this;
-    const crossing = events.firstEventWhere((event) => events.bytesFrom(event) <= retainedBytes) - 1;
-    return crossing < events.front ? 0 : events.revision(crossing) - 1;
+    return events.firstEventWhere((event) => events.bytesFrom(event) <= retainedBytes) - events.front;
   }
 
   savepoint(): Savepoint {

@@ -32,7 +32,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import { DescriptorMonitor } from '../maintenance/space/descriptor-monitor.ts';
 import { DiskMonitor } from '../maintenance/space/disk-monitor.ts';
-import { HeapMonitor } from '../maintenance/space/heap-monitor.ts';
+import { HeapMonitor, nativeBytesOf } from '../maintenance/space/heap-monitor.ts';
 import type { RecoveryRequest } from '../restore/recovery/steps.ts';
 import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -183,9 +183,12 @@ export class RunningNode {
     });
     const post = (event: LoopEvent): void => this.#lifecycle?.post(event);
     const heap = host.openHeap?.() ?? null;
-    const keyCount = (): number => this.#lifecycle?.runtime?.machine.keyCount ?? 0;
+    const nativeBytes = (): number => {
+      const machine = this.#lifecycle?.runtime?.machine;
+      return machine === undefined ? 0 : nativeBytesOf(machine, settings.history.retainedBytes);
+    };
     this.#heap =
-      heap === null ? null : new HeapMonitor({ heap, keyCount, clock: host.clock, log: this.#log, post });
+      heap === null ? null : new HeapMonitor({ heap, nativeBytes, clock: host.clock, log: this.#log, post });
     // Avoid an unhandled rejection if nothing awaits `ready`. The same error is reported through `failed`.
     this.#ready.promise.catch(() => {});
   }

@@ -13,7 +13,9 @@ import { MemoryLimit } from '../../support/harness/memory-limit.ts';
 
 const MIB = 1_024 * 1_024;
 const WRITERS = 16;
-const KEYS_PER_TXN = 100;
+const PUTS_PER_TXN = 100;
+/** More than fit into 256 MiB. */
+const MAX_CHANGES = 1_000_000;
 
 interface Load {
   readonly maxValueBytes: number;
@@ -78,42 +80,44 @@ test.for(LOADS)(
   },
 );
 
-test.for([16, 1_000])(
-  'a node with 256 MiB rejects keys of %i bytes before the kernel kills it, and restarts with them',
-  async (keyBytes) => {
-    await using running = await SmallNode.of(256 * MIB, 64 * 1_024);
-    const { cluster } = running;
-    await cluster.startAll();
-    const db = await cluster.connect();
-    let next = 0;
-    const putNewKeys = async (): Promise<boolean> => {
-      const first = next;
-      next += KEYS_PER_TXN;
-      const keys = Array.from({ length: KEYS_PER_TXN }, (_, at) => String(first + at).padEnd(keyBytes, 'k'));
+test.for([
+  { what: 'short keys', keyBytes: 16, keys: Infinity },
+  { what: 'long keys', keyBytes: 1_000, keys: Infinity },
+  // Snapshots fall behind such writes, and keep the compacted history in memory.
+  { what: 'overwrites', keyBytes: 16, keys: 1_000 },
+])('a node with 256 MiB is not killed by a flood of $what, and restarts', async ({ keyBytes, keys }) => {
+  await using running = await SmallNode.of(256 * MIB, 64 * 1_024);
+  const { cluster } = running;
+  await cluster.startAll();
+  const db = await cluster.connect();
+  let changes = 0;
+  let isRejected = false;
+  const nextPut = () => {
+    changes += 1;
+    return { put: String(changes % keys).padEnd(keyBytes, 'k'), value: 'v'.repeat(200) };
+  };
+  const isOver = (): boolean => isRejected || changes >= MAX_CHANGES || cluster.alive.length === 0;
+  const flood = async (): Promise<void> => {
+    while (!isOver()) {
       try {
         // The SDK repeats a rejected write until its deadline, so the deadline is short.
-        await db.txn({ do: keys.map((key) => ({ put: key, value: 'value' })) }, { timeoutMs: 2_000 });
+        await db.txn({ do: Array.from({ length: PUTS_PER_TXN }, nextPut) }, { timeoutMs: 2_000 });
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
-        return error.code !== 'NO_SPACE';
+        isRejected ||= error.code === 'NO_SPACE';
       }
-      return true;
-    };
-    const fill = async (): Promise<void> => {
-      let hasRoom = true;
-      while (hasRoom && cluster.alive.length > 0) hasRoom = await putNewKeys();
-    };
+    }
+  };
 
-    await Promise.all(Array.from({ length: WRITERS }, fill));
+  await Promise.all(Array.from({ length: WRITERS }, flood));
 
-    expect(cluster.alive).toHaveLength(1);
-    const { keyCount, heap } = await cluster.node('n1').status();
-    expect(heap).toMatchObject({ limitBytes: 128 * MIB, limitedBy: 'memory' });
-    await cluster.node('n1').kill9();
-    await cluster.startAll();
-    expect(await db.count({ prefix: '' })).toBeGreaterThanOrEqual(keyCount);
-  },
-);
+  expect(cluster.alive).toHaveLength(1);
+  const { keyCount, heap } = await cluster.node('n1').status();
+  expect(heap).toMatchObject({ limitBytes: 96 * MIB, limitedBy: 'memory' });
+  await cluster.node('n1').kill9();
+  await cluster.startAll();
+  expect(await db.count({ prefix: '' })).toBeGreaterThanOrEqual(keyCount);
+});
 
 test.for(LOADS)('with less memory, `start` rejects and says how much it needs', async ({ maxValueBytes }) => {
   const neededBytes = minMemoryFor(maxValueBytes);

@@ -14,8 +14,12 @@ import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
  * V8 ignores container limits below 512 MiB, and the image and the systemd unit lift its limit on purpose.
  */
 const HEAP_SHARE = 1 / 2;
-/** The memory that Node.js and LevelDB need beside the heap. It lowers that share only below 160 MiB. */
-const MIN_NATIVE_BYTES = 80 * 1_024 * 1_024;
+/**
+ * The share with less than `SMALL_MEMORY_BYTES`, where Node.js itself takes much of the other half. With half of
+ * 256 MiB, the kernel killed a nearly full node while its history grew.
+ */
+const SMALL_HEAP_SHARE = 3 / 8;
+const SMALL_MEMORY_BYTES = 1_024 ** 3;
 /**
  * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot
  * use it.
@@ -53,7 +57,7 @@ export class V8HeapMeter implements HeapMeter {
     const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
     const v8Bytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags) - MAX_PROMOTED_BYTES;
     const memoryBytes = hostMemoryBytes();
-    const shareBytes = Math.min(memoryBytes * HEAP_SHARE, memoryBytes - MIN_NATIVE_BYTES);
+    const shareBytes = memoryBytes * (memoryBytes < SMALL_MEMORY_BYTES ? SMALL_HEAP_SHARE : HEAP_SHARE);
     this.limitBytes = Math.min(v8Bytes, shareBytes);
     this.limitedBy = v8Bytes < shareBytes ? 'v8' : 'memory';
     this.#observer.observe({ entryTypes: ['gc'] });
@@ -88,8 +92,8 @@ export class V8HeapMeter implements HeapMeter {
 /**
  * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
  * together, and the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is
- * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. The smallest counts,
- * so that `NODE_OPTIONS` can lower the size on the command line of the image or the unit.
+ * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. V8 uses the last one,
+ * but here the smallest counts. So `NODE_OPTIONS` can still lower the limit of a node in the image or the unit.
  */
 export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
   const sizes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=0*([1-9]\d*)/gu)];

@@ -4,15 +4,16 @@
  * of memory (pressure-tracker.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
- *                                              no longer   short            V8 terminates the process
- *                                              short
+ *                                              pressure    pressure        the process may be
+ *                                              clears      begins          terminated
  *
- * Usage includes the memory that keys take outside V8's heap. With short keys that is the larger part, so the
+ * Usage includes the state's native memory, outside V8's heap. With short keys that is the larger part, so the
  * kernel would otherwise kill a container whose heap is far from full.
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { Cancel } from '../../../base/clock.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
@@ -34,17 +35,29 @@ const POLLS_PER_REPORT = 4;
 export const PRESSURE_THRESHOLD_RATIO = 0.75;
 const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
+/** The native memory of a key: its row and its hash table slot. */
+const KEY_BYTES = 90;
+/** The native memory of a change in history. */
+const CHANGE_BYTES = 120;
+
 /**
- * The memory of a key outside V8's heap: about 90 bytes for its row and its hash table slot, and 120 for the
- * change that wrote it. Values have their own budget.
+ * Estimates the memory of the state outside V8's heap. Values and the retained history have their own budgets.
+ * Each key still counts with one change, because those budgets and a full heap would not fit together. History
+ * beyond `historyBytes` counts too: a snapshot in progress keeps it, for as long as a busy node delays that.
  */
-export const OFF_HEAP_BYTES_PER_KEY = 210;
+export function nativeBytesOf(
+  machine: Pick<StateMachine, 'keyCount' | 'eventsBeyond'>,
+  historyBytes: number,
+): number {
+  return machine.keyCount * (KEY_BYTES + CHANGE_BYTES) + machine.eventsBeyond(historyBytes) * CHANGE_BYTES;
+}
 
 export type HeapStatus = NonNullable<NodeStatus['heap']>;
 
 interface HeapMonitorParts {
   readonly heap: HeapMeter;
-  readonly keyCount: () => number;
+  /** Returns `nativeBytesOf` the present state. */
+  readonly nativeBytes: () => number;
   readonly clock: Pick<HostClock, 'schedule'>;
   readonly log: Logger;
   readonly post: (event: LoopEvent) => void;
@@ -52,7 +65,7 @@ interface HeapMonitorParts {
 
 export class HeapMonitor {
   readonly #heap: HeapMeter;
-  readonly #keyCount: () => number;
+  readonly #nativeBytes: () => number;
   readonly #clock: Pick<HostClock, 'schedule'>;
   readonly #log: Logger;
   readonly #post: (event: LoopEvent) => void;
@@ -65,9 +78,9 @@ export class HeapMonitor {
   #pollsSinceCollection = 0;
   #cancelPoll: Cancel = () => {};
 
-  constructor({ heap, keyCount, clock, log, post }: HeapMonitorParts) {
+  constructor({ heap, nativeBytes, clock, log, post }: HeapMonitorParts) {
     this.#heap = heap;
-    this.#keyCount = keyCount;
+    this.#nativeBytes = nativeBytes;
     this.#clock = clock;
     this.#log = log;
     this.#post = post;
@@ -80,16 +93,12 @@ export class HeapMonitor {
 
   /** The usage after the last full garbage collection. */
   get #liveBytes(): number {
-    return this.#heap.lastFullGc().bytes + this.#offHeapBytes;
+    return this.#heap.lastFullGc().bytes + this.#nativeBytes();
   }
 
   /** The present usage, including garbage. */
   get #usedBytes(): number {
-    return this.#heap.usedBytes() + this.#offHeapBytes;
-  }
-
-  get #offHeapBytes(): number {
-    return OFF_HEAP_BYTES_PER_KEY * this.#keyCount();
+    return this.#heap.usedBytes() + this.#nativeBytes();
   }
 
   start(): void {

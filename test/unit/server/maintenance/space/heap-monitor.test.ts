@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import {
   HeapMonitor,
-  OFF_HEAP_BYTES_PER_KEY,
+  nativeBytesOf,
   POLL_INTERVAL_MS,
 } from '../../../../../src/server/maintenance/space/heap-monitor.ts';
 import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
@@ -50,13 +50,16 @@ class Watched {
   readonly heap = new Heap();
   readonly posted: LoopEvent[] = [];
   readonly watch: HeapMonitor;
-  keyCount = 0;
+  readonly state = { keyCount: 0, pinnedEvents: 0 };
 
   constructor() {
     const log = { error: nothing, warn: nothing, info: nothing, debug: nothing };
     this.watch = new HeapMonitor({
       heap: this.heap,
-      keyCount: () => this.keyCount,
+      nativeBytes: () => {
+        const { keyCount, pinnedEvents } = this.state;
+        return nativeBytesOf({ keyCount, eventsBeyond: () => pinnedEvents }, 0);
+      },
       clock: this.clock,
       log,
       post: (event) => this.posted.push(event),
@@ -109,13 +112,16 @@ test('a node is under memory pressure while its live heap is nearly full, and re
   expect(node.posted).toHaveLength(after);
 });
 
-test('the memory of keys outside the heap causes memory pressure, until they are deleted', () => {
+test.each([
+  ['keys', { keyCount: 4 }],
+  ['history beyond its limit', { pinnedEvents: 6 }],
+])('the native memory of %s causes memory pressure, until it is freed', (_, state) => {
   const node = new Watched();
-  node.keyCount = Math.ceil(700 / OFF_HEAP_BYTES_PER_KEY);
+  Object.assign(node.state, state);
   node.poll(3);
   expect(node.posted).toEqual([SHORT]);
   expect(node.watch.status.liveBytes).toBeGreaterThanOrEqual(800);
-  node.keyCount = 0;
+  Object.assign(node.state, { keyCount: 0, pinnedEvents: 0 });
   node.poll(100);
   expect(node.posted.at(-1)).toEqual(AMPLE);
 });
