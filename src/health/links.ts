@@ -34,7 +34,8 @@ export function checkLinks(facts: HealthCheckInput): readonly Finding[] {
     }
   }
   const within = missing.filter(([one, other]) => groupOf(facts, one).includes(other));
-  return [...describePartition(facts), ...describeMissingLinks(facts, within), ...findings];
+  const distinct = new Map(findings.map((finding) => [finding.what, finding]));
+  return [...describePartition(facts), ...describeMissingLinks(facts, within), ...distinct.values()];
 }
 
 function checkLinkBetween(
@@ -52,10 +53,8 @@ function checkLinkBetween(
     return { cause: 'link-missing', nodes, what, command: null };
   }
   if (there === back) return 'missing';
+  if (!lists(one, other.id) || !lists(other, one.id)) return describeMissedChange(facts, one, other);
   const [connected, disconnected] = there ? [one, other] : [other, one];
-  if (!isConnectedTo(connected.status, disconnected.id)) {
-    return describeUnlisted(facts, connected, disconnected);
-  }
   const what = `the connection from ${connected.id} to ${disconnected.id} is half-open: packets are being dropped in one direction`;
   return {
     cause: 'link-one-way',
@@ -65,11 +64,16 @@ function checkLinkBetween(
   };
 }
 
-/** Describes two nodes that are not connected, of which only `listing` has the other as a member. */
-function describeUnlisted(facts: HealthCheckInput, other: RespondingNode, listing: RespondingNode): Finding {
-  const what = `${listing.id} lists ${other.id} as a member, but not the reverse: one of them has missed a membership change. If this persists, restart that node with the current members in --peers, and ${NETWORK_ADVICE}`;
-  const command = probePeerCommand(facts, listing.id, other.id);
-  return { cause: 'link-missing', nodes: [listing.id, other.id].toSorted(), what, command };
+function lists({ status }: RespondingNode, member: string): boolean {
+  return status.members.some(({ id }) => id === member);
+}
+
+/** Describes two unconnected nodes that disagree about the members. It is the same for all peers of a node. */
+function describeMissedChange(facts: HealthCheckInput, one: RespondingNode, other: RespondingNode): Finding {
+  const [stale, current] = one.status.membersIndex < other.status.membersIndex ? [one, other] : [other, one];
+  const what = `${stale.id} has missed a membership change, and is not connected to the new members. If this persists, restart it with the current members in --peers, or ${NETWORK_ADVICE}`;
+  const command = probePeerCommand(facts, facts.leader ?? current.id, stale.id);
+  return { cause: 'link-missing', nodes: [stale.id], what, command };
 }
 
 /** A node that does not list `to` as a member yet is not expected to be connected to it. */

@@ -710,11 +710,12 @@ test.each([
   expect(finding?.what).toMatch(advice);
 });
 
-test('a node that does not know a new member is reported as such, and not as packet loss', () => {
-  const n3 = { members: [memberOf('n1'), memberOf('n3')] };
-  const findings = examine(clusterOf({ n2: withoutLinksTo('n3'), n3 }));
-  expect(findings.map(({ what }) => what)).toEqual([
-    expect.stringMatching(/^n2 lists n3 as a member, but not the reverse.*--peers/u),
+test('a node that does not know the new members is reported once, and not as packet loss', () => {
+  const n3 = { members: [memberOf('n3')], membersIndex: 0 };
+  const current = { ...withoutLinksTo('n3'), membersIndex: 40 };
+  const findings = examine(clusterOf({ n1: current, n2: current, n3 }));
+  expect(findings.filter(({ cause }) => cause.startsWith('link-')).map(({ what }) => what)).toEqual([
+    expect.stringMatching(/^n3 has missed a membership change.*--peers/u),
   ]);
 });
 
