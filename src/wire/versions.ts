@@ -44,7 +44,7 @@ export function describeRequiredRelease(level: number, { min, max }: VersionRang
  * version negotiation cannot handle.
  */
 export const CLIENT_SUBPROTOCOL = 'quorate.client.v1';
-export const PEER_SUBPROTOCOL = 'quorate.peer.v8';
+export const PEER_SUBPROTOCOL = 'quorate.peer.v9';
 
 /**
  * A client can send its access token as an extra WebSocket subprotocol name that starts with this prefix.

@@ -38,6 +38,11 @@ export interface Membership {
    * set. Raft does not use this field.
    */
   readonly registrations?: readonly Registration[];
+  /**
+   * Names of the most recently removed nodes, the oldest first. Some may have been added again. Absent if there
+   * are none, and only set if `roster` is set. Raft does not use this field.
+   */
+  readonly removed?: readonly string[];
 }
 
 /**

@@ -65,9 +65,9 @@ export class JoinResponder {
     if (retired !== null) {
       return { type: 'reject', code: 'UNAVAILABLE', message: `${nodeId} was retired by quorate recover` };
     }
-    // `forks` calls this only after it has compared the histories, so a node never follows another history.
+    // `forks` does not call this if the request proves a fork, so such a greeting is not recorded.
     const ordinary = (): PeerMessage => {
-      if (members.recordGreeting(request)) this.#parts.onGreeted(request.nodeId);
+      if (members.recordGreeting(request, certified)) this.#parts.onGreeted(request.nodeId);
       return members.respondToJoin(request, runtime(), links);
     };
     const own = directory.identity.genesis?.clusterId;

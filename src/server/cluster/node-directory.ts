@@ -46,20 +46,22 @@ function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genes
 }
 
 /**
- * Returns an error if this node has other voters, but the address of none. Any other list in `peers` is
- * accepted, because it may name the members after a change that this node has missed.
+ * Returns an error if this node has no address for one of the cluster's first voters. That is allowed if
+ * `peers` also names a new node, because it may then list the members after a change that this node has missed.
  */
 function checkPeerAddresses(
-  { id: self, peers }: NodeSettings,
+  { peers }: NodeSettings,
   { genesis, membership }: IdentityRecord,
 ): QuorateError | null {
   // After the first membership change, the stored membership has a roster with the addresses of all members.
-  if (genesis === null || membership?.membership.roster !== undefined || peers.length > 1) return null;
-  const missing = genesis.voters.filter(({ id }) => id !== self).map(({ id }) => id);
-  if (missing.length === 0) return null;
-  const message = `setting "peers" lists only ${self}, and is missing cluster members: ${missing.join(', ')}`;
+  if (genesis === null || membership?.membership.roster !== undefined) return null;
+  const given = peers.map(({ id }) => id);
+  const initial = genesis.voters.map(({ id }) => id);
+  const missing = initial.filter((id) => !given.includes(id));
+  if (missing.length === 0 || given.some((id) => !initial.includes(id))) return null;
+  const message = `setting "peers" is missing cluster members: ${missing.join(', ')} (configured: ${given.join(', ')})`;
   const hint =
-    'editing peers does not change membership: add the missing addresses; ' +
-    'to change membership, see quorate member --help';
+    'editing peers does not change membership: add the missing addresses, even if those nodes were removed ' +
+    'while this one was down; to change membership, see quorate member --help';
   return errorWithHint('CONFIG_INVALID', message, hint);
 }

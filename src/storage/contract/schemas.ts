@@ -43,4 +43,5 @@ export const membershipSchema: v.GenericSchema<Membership> = v.object({
   level: v.exactOptional(count),
   placement: v.exactOptional(placementSchema),
   registrations: v.exactOptional(v.array(registrationSchema)),
+  removed: v.exactOptional(v.array(name)),
 });

@@ -11,10 +11,11 @@
  *                                 a count, then the leader's zones; `replaceAfterMs` (4 bytes)
  *   registrations                 a count, then for each: its number; its name, or an empty string; 1 for a replica, else
  *                                 0 (1 byte); a count and its peer URLs. Ascending by number
+ *   removed                       a count, then the names of removed nodes
  *
  * Parts at the end are omitted while they are not in use: the roster and the invited names until the first
  * membership change, and the feature level until it is first raised. If zones follow a level that was never
- * raised, it is 0. If registrations follow and there is no placement, a count of 0 stands in its place.
+ * raised, it is 0. An unused placement or list of registrations before a later part is a count of 0.
  */
 import type { MemberRecord, Membership, Placement, Registration } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
@@ -33,25 +34,30 @@ export function encodeMembership(membership: Membership): Uint8Array {
     level,
     placement,
     registrations = [],
+    removed = [],
   } = membership;
+  const hasLists = registrations.length > 0 || removed.length > 0;
   const bytes: number[] = [];
   for (const ids of [voters, outgoing, learners]) writeStringList(bytes, ids.length, ids);
   if (roster === undefined) {
-    if (invited.length > 0 || level !== undefined || placement !== undefined || registrations.length > 0) {
-      throw new Error('invitations, feature level, placement and registrations require a member list');
+    if (invited.length > 0 || level !== undefined || placement !== undefined || hasLists) {
+      throw new Error(
+        'invitations, feature level, placement, registrations and removals require a member list',
+      );
     }
     return Uint8Array.from(bytes);
   }
   const texts = roster.flatMap(({ id, address }) => [id, address]);
   writeStringList(bytes, roster.length, texts);
   writeStringList(bytes, invited.length, invited);
-  const hasZones = usesZones(membership) || registrations.length > 0;
+  const hasZones = usesZones(membership) || hasLists;
   if (level !== undefined || hasZones) writeUint16(bytes, level ?? 0);
   if (!hasZones) return Uint8Array.from(bytes);
   for (const { zone = null } of roster) writeOptionalText(bytes, zone);
   if (placement !== undefined) writePlacement(bytes, placement);
-  else if (registrations.length > 0) writeUint16(bytes, 0);
-  if (registrations.length > 0) writeRegistrations(bytes, registrations);
+  else if (hasLists) writeUint16(bytes, 0);
+  if (hasLists) writeRegistrations(bytes, registrations);
+  if (removed.length > 0) writeStringList(bytes, removed.length, removed);
   return Uint8Array.from(bytes);
 }
 
@@ -139,12 +145,14 @@ function readRosterAndRest(from: ByteReader): Omit<Membership, 'voters' | 'outgo
     : addresses.map(({ id, address }) => memberRecord(id, address, readText(from) || null));
   const placement = from.isComplete ? null : readPlacement(from);
   const registrations = from.isComplete ? [] : readList(from, () => readRegistration(from));
+  const removed = from.isComplete ? [] : readList(from, () => readText(from));
   return {
     roster,
     ...(invited.length === 0 ? {} : { invited }),
     ...(level === 0 ? {} : { level }),
     ...(placement === null ? {} : { placement }),
     ...(registrations.length === 0 ? {} : { registrations }),
+    ...(removed.length === 0 ? {} : { removed }),
   };
 }
 
@@ -169,11 +177,13 @@ function isWellFormed({
   invited = [],
   placement,
   registrations = [],
+  removed = [],
 }: Membership): boolean {
   return (
     voters.length > 0 &&
     [voters, outgoing, learners, roster.map(({ id }) => id), invited].every(isAscending) &&
     roster.every(({ address }) => address !== '') &&
+    !removed.includes('') &&
     !learners.some((id) => voters.includes(id)) &&
     areWellFormedRegistrations(registrations) &&
     (placement === undefined || isWellFormedPlacement(placement))

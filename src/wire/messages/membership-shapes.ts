@@ -46,6 +46,12 @@ const roster = list(record<Omit<MemberRecord, 'zone'>>({ id: memberId, address: 
 
 const invited = list(name);
 
+const removedNames = refine(
+  list(name),
+  (names) => names.length > 0,
+  'the list of removed nodes cannot be empty',
+);
+
 export const zoneName = refine(name, (zone) => zone !== '', 'a zone cannot be empty');
 
 const placementFields = record<Placement>({
@@ -79,23 +85,26 @@ const featureLevel = nullable(count);
  * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership
  * change, the members' addresses and the names of invited nodes are appended. The cluster's feature level
  * (its format version) is appended once it has been raised. If zones are in use, they follow the level, which
- * may then be nil. Registrations follow the zones, which may then be nil too.
+ * may then be nil. Registrations follow the zones, and the names of removed nodes come last. An unused
+ * part before them is nil too.
  */
 export const membership: Shape<Membership> = {
   toWire: (value) => {
     const lists = [value.voters, value.outgoing, value.learners].map((each) => ids.toWire(each));
     if (value.roster === undefined) return lists;
-    const { level = null, placement = null, registrations = [] } = value;
+    const { level = null, placement = null, registrations = [], removed = [] } = value;
     const parts = [...lists, roster.toWire(value.roster), invited.toWire(value.invited ?? [])];
     const zones = value.roster.map(({ zone = null }) => zone);
     const zoned = usesZones(value) ? zoning.toWire({ zones, placement }) : null;
-    if (registrations.length > 0) return [...parts, level, zoned, registrationList.toWire(registrations)];
+    const registered = registrations.length > 0 ? registrationList.toWire(registrations) : null;
+    if (removed.length > 0) return [...parts, level, zoned, registered, removedNames.toWire(removed)];
+    if (registered !== null) return [...parts, level, zoned, registered];
     if (zoned !== null) return [...parts, level, zoned];
     return level === null ? parts : [...parts, level];
   },
   read: (from) => {
     const length = from.enterList();
-    if (length !== 3 && (length < 5 || length > 8)) {
+    if (length !== 3 && (length < 5 || length > 9)) {
       throw new SchemaMismatchError('invalid membership: unexpected number of fields');
     }
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
@@ -106,7 +115,10 @@ export const membership: Shape<Membership> = {
     const level = length < 6 ? null : (length === 6 ? count : featureLevel).read(from);
     const zones = length < 7 ? null : (length === 7 ? zoning : nullable(zoning)).read(from);
     const zoned = zones === null ? listed : withZones(listed, zones);
-    const value = length === 8 ? { ...zoned, registrations: registrationList.read(from) } : zoned;
+    const registrations =
+      length < 8 ? null : (length === 8 ? registrationList : nullable(registrationList)).read(from);
+    const registered = registrations === null ? zoned : { ...zoned, registrations };
+    const value = length === 9 ? { ...registered, removed: removedNames.read(from) } : registered;
     from.leaveList();
     return level === null ? value : { ...value, level };
   },

@@ -1,5 +1,5 @@
 /**
- * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v8`). Frames have the same
+ * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v9`). Frames have the same
  * format as in the client protocol. Each side first sends `hello`, and no other message is processed until
  * both `hello`s are accepted (transport/peers/handshake.ts).
  */

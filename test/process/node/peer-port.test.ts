@@ -19,6 +19,7 @@ import { type Cluster, planCluster } from '../../support/cluster.ts';
 import { readStatus } from '../../support/harness/status.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
+import { quorate } from '../cli/cli-process.ts';
 
 const INCARNATION = 'a'.repeat(32);
 
@@ -61,7 +62,7 @@ async function startWithAuthority(cluster: Cluster) {
     socket.send(encodePeerMessages([request]));
     await once(socket, 'close');
   };
-  return { authority, status, sendToN1 };
+  return { authority, rootKeys: directoryOf('root'), status, sendToN1 };
 }
 
 test('a report of another history stops a node only if it comes from a member', async () => {
@@ -81,7 +82,7 @@ test('a report of another history stops a node only if it comes from a member', 
 // Guarantees: MEMBER-11
 test('a node follows only the greeting of a newer member, and only while it lacks a quorum', async () => {
   await using cluster = await planCluster();
-  const { authority, status, sendToN1 } = await startWithAuthority(cluster);
+  const { authority, rootKeys, status, sendToN1 } = await startWithAuthority(cluster);
   const forked = forgedFork('', cluster.backend.name, (await status()).clusterId);
   const outline = forked.outline && { ...forked.outline, terms: [] };
   const dialed = new Set<string>();
@@ -96,10 +97,17 @@ test('a node follows only the greeting of a newer member, and only while it lack
     await sendToN1({ ...forked, outline, memberSince: 1_000, nodeId, address, ...changes }, keys);
   };
 
+  for (const action of ['add', 'remove']) {
+    const connection = ['--endpoints', cluster.endpoints, '--tls', rootKeys];
+    expect(await quorate(['member', action, 'removed', ...connection])).toMatchObject({ code: 0 });
+  }
+  await waitFor('n1 to store the removal', async () => (await status()).invited.length === 0 || undefined);
+
   await greet('early');
   await Promise.all(['n2', 'n3'].map((id) => cluster.node(id).kill9()));
   await waitFor('n1 to lose its leader', async () => ((await status()).leader === null ? true : undefined));
-  await greet('removed', { memberSince: 0 });
+  await greet('removed');
+  await greet('older', { memberSince: 0 });
   await greet('recovered', { clusterId: 'd'.repeat(32) });
   await greet('forked', { outline: forked.outline });
   await greet('impostor', {}, authority.keys('other'));

@@ -54,7 +54,12 @@ const membership: Arbitrary<Membership> = fc
     learners: nodeIds(0),
     roster: fc.option(
       fc.record(
-        { roster, level: fc.integer({ min: 1, max: 2 ** 16 - 1 }), placement },
+        {
+          roster,
+          level: fc.integer({ min: 1, max: 2 ** 16 - 1 }),
+          placement,
+          removed: fc.subarray(['n9', 'n1', 'n4'], { minLength: 1 }),
+        },
         { requiredKeys: ['roster'] },
       ),
     ),

@@ -17,7 +17,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../../transport/index.ts';
-import type { ErrorCode } from '../../../wire/errors.ts';
+import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import type {
@@ -298,13 +298,14 @@ export class ClusterMembers {
   }
 
   /**
-   * Handles a join request as a greeting (greeters.ts). Returns true if the sender knows of a cluster or a
-   * membership that this node has missed. If the sender is a member, this node sends it join requests from
-   * now on.
+   * Handles a join request as a greeting, by the rules of greeters.ts. `certified` is the name in the sender's
+   * certificate, or null without TLS. Returns true if the sender knows of a cluster or a membership that this
+   * node has missed.
    */
-  recordGreeting({ clusterName, clusterId, nodeId, address, memberSince }: JoinRequest): boolean {
+  recordGreeting(request: JoinRequest, certified: string | null): boolean {
+    const { clusterName, clusterId, nodeId, address, memberSince } = request;
     const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
-    if (!isValid || clusterId === null) return false;
+    if (!isValid || clusterId === null || (certified !== null && this.#wasRemoved(certified))) return false;
     const genesis = this.#genesis;
     if (genesis !== null) {
       const hasJoinedLater = clusterId === genesis.clusterId && (memberSince ?? 0) > this.index;
@@ -314,9 +315,13 @@ export class ClusterMembers {
     return true;
   }
 
+  #wasRemoved(name: string): boolean {
+    return !this.hasName(name) && this.#committedMembership?.membership.removed?.includes(name) === true;
+  }
+
   /**
    * Returns true if the change has begun, or false if nothing has to change. Throws the errors of
-   * `planMemberChange`.
+   * `planMemberChange`, and CONFIG_INVALID if this node lacks the address of a member.
    */
   change(change: MemberChange, runtime: MembershipRuntime | null): boolean {
     if (runtime === null) return false;
@@ -324,7 +329,8 @@ export class ClusterMembers {
     if (rejection !== null) throw rejection;
     const membership = planMemberChange(change, this.#membershipContext(runtime));
     if (membership === null) return false;
-    runtime.post({ type: 'reconfigure', membership });
+    const problem = proposeMembership(runtime, membership);
+    if (problem !== null) throw new QuorateError('CONFIG_INVALID', problem);
     return true;
   }
 
@@ -468,8 +474,7 @@ export class ClusterMembers {
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
     const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(runtime));
     if (typeof next === 'string') return reject('WRONG_NODE', next);
-    proposeMembership(runtime, next);
-    return reject('WRONG_NODE', `${name} is being added`);
+    return reject('WRONG_NODE', proposeMembership(runtime, next) ?? `${name} is being added`);
   }
 
   #clientsExcept(name: string): readonly NamedAddress[] {
@@ -575,8 +580,18 @@ function isLeading(runtime: MembershipRuntime | null): runtime is MembershipRunt
   return runtime?.loop.view.isLeader === true;
 }
 
-function proposeMembership(runtime: MembershipRuntime, membership: Membership | null): void {
+/**
+ * Proposes the membership, if there is one. Returns null, or why it cannot be written. Until the first change,
+ * the addresses come from the leader's `--peers`, which may omit or misspell a member.
+ */
+function proposeMembership(runtime: MembershipRuntime, membership: Membership | null): string | null {
+  const unknown = membership?.roster?.find(({ address }) => address === '');
+  if (unknown !== undefined) {
+    const leader = nodeNameOf(runtime.raft.status().id);
+    return `the leader ${leader} has no address for ${nodeNameOf(unknown.id)}: add it to --peers, and restart ${leader}`;
+  }
   if (membership !== null) runtime.post({ type: 'reconfigure', membership });
+  return null;
 }
 
 function reject(code: ErrorCode, message: string): PeerMessage {

@@ -5,11 +5,14 @@
  *
  *   this node     follows the greeting of
  *   is empty      any member of a cluster with its cluster name
- *   has data      a node with its cluster id and its history, which joined after the newest membership that this
- *                 node knows. A removed member joined before its removal, so it does not qualify
+ *   has data      a node with its cluster id, which reports that it joined after the newest membership that this
+ *                 node knows
  *
- * A node that is connected to a quorum follows no greeting. Every change of members passes through that
+ * A node that is connected to a quorum follows no greeting. Every membership change passes through that
  * quorum, so the node learns of it from members that it already trusts.
+ *
+ * With TLS, a node also ignores the certificates of nodes that it knows to be removed, because they could forge
+ * a greeting. Without TLS such a sender could claim another name.
  */
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 

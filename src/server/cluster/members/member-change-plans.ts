@@ -22,6 +22,9 @@ import {
 import { isReachable } from './moved-members.ts';
 import { isAddress } from './peer-address.ts';
 
+/** How many removed nodes a membership names (greeters.ts). Every membership entry repeats the list. */
+const MAX_REMOVED_NAMES = 64;
+
 type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type: T }>;
 
 /**
@@ -224,7 +227,10 @@ function planRemoval(
         : `too few of ${voters.map(nodeNameOf).join(', ')} are up`;
     throw rejection('noMajority', `removing ${name} would cause quorum loss: ${left}`, 'NO_QUORUM');
   }
-  return { ...membership, voters, learners, ...withoutInvitation(membership, name) };
+  const removed = [...(membership.removed ?? []).filter((each) => each !== name), name].slice(
+    -MAX_REMOVED_NAMES,
+  );
+  return { ...membership, voters, learners, removed, ...withoutInvitation(membership, name) };
 }
 
 function planPromotion(id: string, membership: Membership, { isCaughtUp }: MembershipContext): Membership {

@@ -14,7 +14,7 @@ interface Size {
 }
 
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
-const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v8' };
+const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v9' };
 const LANES = 8;
 const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */

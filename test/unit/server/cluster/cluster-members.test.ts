@@ -324,9 +324,10 @@ const GREETING: JoinRequest = {
   memberSince: 41,
 };
 
-/** Returns n3 after the removal of n4 at index 40. */
+/** Returns n3 after the removal of n4 at index 40. n1 was once removed too, and has been added again. */
 function absentNode(): Node {
-  return new Node('n3', 'n1 n2 n3', 'n1 n2 n3', { index: 40, membership: membershipOf('n1 n2 n3') });
+  const membership = { ...membershipOf('n1 n2 n3'), removed: ['n1', 'n4'] };
+  return new Node('n3', 'n1 n2 n3', 'n1 n2 n3', { index: 40, membership });
 }
 
 const askedBy = ({ members }: Node): string => members.others.map(({ id }) => id).join(' ');
@@ -339,16 +340,38 @@ test.each<[string, Partial<JoinRequest>, string]>([
   ['ignores an invalid address', { address: 'foo^bar:7401' }, 'n1 n2'],
 ])('a node that is connected to no member %s', (_, greeting, asked) => {
   const n3 = absentNode();
-  n3.members.recordGreeting({ ...GREETING, ...greeting });
+  n3.members.recordGreeting({ ...GREETING, ...greeting }, null);
   expect(askedBy(n3)).toBe(asked);
+});
+
+test.each([
+  ['a removed node is ignored, whatever it reports', 'n4', 'n4', false],
+  ['a node that was added again is followed', 'n1', 'n1', true],
+  ['a removed name is followed without TLS, because it may have been added again', 'n4', null, true],
+])('the greeting of %s', (_, nodeId, certified, isFollowed) => {
+  expect(absentNode().members.recordGreeting({ ...GREETING, nodeId }, certified)).toBe(isFollowed);
+});
+
+test('a leader whose --peers misspells a member rejects a change, instead of writing an empty address', () => {
+  const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n33');
+  const membership = { voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] };
+  const status = { id: idOf('n1'), leader: idOf('n1'), role: 'leader', mayReconfigure: true } as const;
+  const runtime: MembershipRuntime = {
+    raft: { status: () => ({ ...status, membership }) },
+    loop: { view: { isLeader: true, linkIdOf: () => 1 } },
+    post: () => expect.unreachable('nothing may be proposed'),
+  };
+  expect(() => n1.members.change({ type: 'add', id: 'n4', isReplica: false }, runtime)).toThrow(
+    'the leader n1 has no address for n3',
+  );
 });
 
 test('a node forgets and ignores greetings while it is connected to a quorum', () => {
   const n3 = absentNode();
-  n3.members.recordGreeting(GREETING);
+  n3.members.recordGreeting(GREETING, null);
   n3.members.onLinkUp(idOf('n1'), null);
   expect(askedBy(n3)).toBe('n1 n2');
-  n3.members.recordGreeting(GREETING);
+  n3.members.recordGreeting(GREETING, null);
   n3.members.onLinkDown(idOf('n1'));
   expect(askedBy(n3)).toBe('n1 n2');
 });
@@ -356,9 +379,9 @@ test('a node forgets and ignores greetings while it is connected to a quorum', (
 test('greetings under many names neither fill the memory nor shut out a member', () => {
   const n3 = absentNode();
   for (let count = 0; count < 1_000; count += 1) {
-    n3.members.recordGreeting({ ...GREETING, nodeId: `x${count}` });
+    n3.members.recordGreeting({ ...GREETING, nodeId: `x${count}` }, null);
   }
-  n3.members.recordGreeting(GREETING);
+  n3.members.recordGreeting(GREETING, null);
   expect(n3.members.others).toHaveLength(2 + MAX_MEMBERS);
   expect(askedBy(n3)).toContain('n5');
 });

@@ -24,13 +24,10 @@ function openWith(peers: string): Promise<unknown> {
   return openNodeDirectory(host, settings);
 }
 
-test('an initial member does not open its data directory if --peers lists no other node', async () => {
-  await expect(openWith('n3=n3:7401')).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+test('an initial member does not open its data directory if --peers omits another one', async () => {
+  await expect(openWith('n2=n2:7401,n3=n3:7401')).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
 });
 
-test.each(['n3=n3:7401,n4=n4:7401,n5=n5:7401', 'n2=n2:7401,n3=n3:7401'])(
-  'an initial member accepts --peers %s, which may follow a change that it has missed',
-  async (peers) => {
-    await expect(openWith(peers)).resolves.toBeDefined();
-  },
-);
+test('an initial member accepts --peers with new nodes, which may follow a change that it has missed', async () => {
+  await expect(openWith('n3=n3:7401,n4=n4:7401,n5=n5:7401')).resolves.toBeDefined();
+});
