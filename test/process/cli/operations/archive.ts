@@ -14,7 +14,6 @@ export async function writeArchive(cwd: string, version: string): Promise<void> 
   const top = `quorate-${version}`;
   const files = {
     'package.json': JSON.stringify({ ...JSON.parse(readText('package.json')), version }),
-    'bin/quorate': `#!/bin/sh\nexec "${process.execPath}" "${cwd}/../modules/quorate-kv/dist/bin/quorate.js" "$@"\n`,
     [SCRIPT]: readText(SCRIPT).replaceAll(/(?<=[ =])\/(?:etc|opt|usr)\//gu, '$$root$&'),
   };
   for (const [name, text] of Object.entries(files)) {
@@ -23,6 +22,8 @@ export async function writeArchive(cwd: string, version: string): Promise<void> 
     await writeFile(file, text, { mode: 0o755 });
   }
   await symlink(path.join(ROOT, 'dist'), path.join(cwd, top, 'dist'));
+  await mkdir(path.join(cwd, top, 'bin'));
+  await symlink('../dist/bin/quorate.js', path.join(cwd, top, 'bin/quorate'));
   await run('tar', ['-czf', `quorate-server-${version}.tar.gz`, top], { cwd });
   await rm(path.join(cwd, top), { recursive: true });
 }
