@@ -140,12 +140,12 @@ export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
     const statuses = facts.responding.flatMap(({ id, status }) => (nodes.includes(id) ? [status] : []));
-    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Delete keys and discard all history with quorate compact --all, or ${describeHeapRemedy(statuses)}`;
+    const what = `writes that grow the store are rejected: memory pressure on ${listed}. ${describeHeapRemedy(statuses)}, or delete keys and discard all history with quorate compact --all`;
     return [{ cause: 'memory-full', nodes, what, command: withHostComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
     if (!status.lowMemoryMembers.includes(id)) return checkMemoryHigh(status);
-    const what = `memory pressure on ${id}: ${formatHeapUsage(status)}. Delete keys, or ${describeHeapRemedy([status])}`;
+    const what = `memory pressure on ${id}: ${formatHeapUsage(status)}. ${describeHeapRemedy([status])}, or delete keys`;
     return { cause: 'memory-pressure', nodes: [id], what, command: withHostComment(id, 'free -m') };
   });
 }
@@ -153,15 +153,15 @@ export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
 function checkMemoryHigh(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
-  const what = `high memory usage on ${id}: ${formatHeapUsage(status)}. Before writes are rejected, delete keys or ${describeHeapRemedy([status])}`;
+  const what = `high memory usage on ${id}: ${formatHeapUsage(status)}. ${describeHeapRemedy([status])}, or delete keys before writes are rejected`;
   return [{ cause: 'memory-high', nodes: [id], what, command: null }];
 }
 
 /** Where V8 sets the limit, more memory alone may not help: its default is about 2 GiB with 4 to 12 GiB. */
 function describeHeapRemedy(statuses: readonly NodeStatus[]): string {
   return statuses.some(({ heap }) => heap?.limitedBy === 'v8')
-    ? `restart with NODE_OPTIONS=${UNLIMITED_HEAP_FLAG}, which lets the heap use half of the memory, and add memory if that is not enough`
-    : 'add memory';
+    ? `Restart with NODE_OPTIONS=${UNLIMITED_HEAP_FLAG}, which lets the heap limit follow the memory. If that is not enough, add memory`
+    : 'Add memory';
 }
 
 function formatHeapUsage({ heap }: NodeStatus): string {

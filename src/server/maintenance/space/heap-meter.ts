@@ -15,8 +15,8 @@ import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
  */
 const HEAP_SHARE = 1 / 2;
 /**
- * The share with less than `SMALL_MEMORY_BYTES`, where Node.js itself takes much of the other half. With half of
- * 256 MiB, the kernel killed a nearly full node while its history grew.
+ * The share with less than `SMALL_MEMORY_BYTES`, where Node.js itself takes much of the other half. With half
+ * of 128 MiB, a node ran out of memory before it rejected writes.
  */
 const SMALL_HEAP_SHARE = 3 / 8;
 const SMALL_MEMORY_BYTES = 1_024 ** 3;
