@@ -105,14 +105,9 @@ export const TIERS: readonly Tier[] = [
     parallel: false,
     needs: ['linux'],
   },
-  {
-    name: 'containers',
-    shortGroup: 2,
-    timeoutMs: 90 * SECOND,
-    group: 4,
-    parallel: false,
-    needs: ['docker', 'cc'],
-  },
+  // Runs alone in `npm test` too. Without systemd, Linux gives all containers together the CPU share of one
+  // thread outside them, so the power-cut test would starve their nodes.
+  { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },
   {
     name: 'deploy',
     timeoutMs: 120 * SECOND,
