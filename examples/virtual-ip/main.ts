@@ -20,7 +20,6 @@ import {
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { MAIN } from '../../test/support/harness/local-node.ts';
 import { waitFor } from '../../test/support/harness/wait-for.ts';
-import { nodeArgs } from '../../test/support/node-args.ts';
 import { BRIDGE, Host, ip } from './host.ts';
 
 interface Fault {
@@ -65,7 +64,7 @@ if (missing.length > 0) reject(howToInstall(missing));
 if (process.env['HAS_OWN_NETWORK'] === undefined) {
   const dirs = [process.execPath, ...NAMESPACE_TOOLS.map(({ program }) => findProgram(program) ?? '')];
   const PATH = [...dirs.map((file) => path.dirname(file)), process.env['PATH']].join(':');
-  const args = nodeArgs(fileURLToPath(import.meta.url), ...process.argv.slice(2));
+  const args = [fileURLToPath(import.meta.url), ...process.argv.slice(2)];
   const command = ['--pdeathsig', 'KILL', 'unshare', '--net', process.execPath, ...args];
   const env = { ...process.env, PATH, HAS_OWN_NETWORK: 'yes' };
   process.exit(spawnSync('setpriv', command, { stdio: 'inherit', env }).status ?? 1);

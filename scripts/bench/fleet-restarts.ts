@@ -2,7 +2,7 @@
  * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a
  * SIGKILL.
  *
- *   npm run --silent build && node --import ./scripts/ts-loader.mjs scripts/bench/fleet-restarts.ts
+ *   npm run --silent build && node scripts/bench/fleet-restarts.ts
  *     [--clients 2000] [--processes 2] [--pause-seconds 30] [--checkout ../before]
  *
  * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart

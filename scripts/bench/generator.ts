@@ -9,7 +9,6 @@ import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
-import { nodeArgs } from '../../test/support/node-args.ts';
 import type { Contender } from './contenders/list.ts';
 import type { Order, Result } from './load.ts';
 import { type CpuReading, type CpuShare, cpuBetween, readCpu } from './processes.ts';
@@ -143,8 +142,7 @@ export async function generate(
   order: Partial<Order>,
   serverPids: readonly number[] = [],
 ): Promise<Generator> {
-  const command =
-    contender.generator === undefined ? [process.execPath, ...nodeArgs(LOAD)] : await contender.generator();
+  const command = contender.generator === undefined ? [process.execPath, LOAD] : await contender.generator();
   return new Generator(
     command,
     { ...DEFAULTS, ...order, contender: name, checkout: contender.checkout, targets },

@@ -3,7 +3,7 @@
  * of 100 writes, as they are when read from the log. With `--budget 16`, values beyond 16 MiB are in a
  * scratch file.
  *
- *   npm run build && node --expose-gc --import ./scripts/ts-loader.mjs scripts/bench/kv.ts
+ *   npm run build && node --expose-gc scripts/bench/kv.ts
  */
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -3,7 +3,7 @@
  * how long writes fail after a leader was killed while the other nodes have as many clients.
  * It takes about two minutes, and needs Linux and 20,000 open files (`ulimit -n`).
  *
- *   npm run build && node --import ./scripts/ts-loader.mjs scripts/bench/many-clients.ts
+ *   npm run build && node scripts/bench/many-clients.ts
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,6 @@ import { fileURLToPath } from 'node:url';
 import { connect, type Db } from 'quorate-kv';
 
 import { Cluster } from '../../test/support/harness/cluster.ts';
-import { nodeArgs } from '../../test/support/node-args.ts';
 import { figure, percentile, spread, table } from '../../test/support/trials/figures.ts';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
@@ -68,7 +67,7 @@ async function measure({ connections, watchesEach }: { connections: number; watc
 
 /** Starts the connections in another process, and resolves when all are open. */
 async function gather(address: string, connections: number, watchesEach: number) {
-  const program = spawn(process.execPath, nodeArgs(CROWD, address, `${connections}`, `${watchesEach}`, '2'), {
+  const program = spawn(process.execPath, [CROWD, address, `${connections}`, `${watchesEach}`, '2'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   await once(createInterface({ input: program.stdout }), 'line', {
@@ -102,7 +101,7 @@ async function failover(connections: number) {
 /** Sequential puts to a key without watches. */
 async function puts(db: Db) {
   const latenciesMs: number[] = [];
-  for (const until = performance.now() + PUTS_MS; performance.now() < until; ) {
+  for (const until = performance.now() + PUTS_MS; performance.now() < until;) {
     const begunAt = performance.now();
     await db.put('unwatched key', 'x'.repeat(256));
     latenciesMs.push(performance.now() - begunAt);

@@ -3,7 +3,7 @@
  * under one workload, and prints the time by stage and by function.
  *
  *   npm run --silent build
- *   node --import ./scripts/ts-loader.mjs scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
+ *   node scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
  *
  * `--out` keeps the profiles. Chrome's developer tools and speedscope show them as flame graphs.
  */
@@ -13,7 +13,6 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { nodeArgs } from '../../test/support/node-args.ts';
 import { figure, table } from '../../test/support/trials/figures.ts';
 import { THIS_CHECKOUT } from './checkout.ts';
 import { quorateIn } from './contenders/list.ts';
@@ -74,12 +73,7 @@ async function measure(order: Partial<Order>): Promise<Profiled[]> {
   await Promise.all(inspectors.map((each) => each.startProfile()));
   const profiledClient = {
     ...quorate,
-    generator: async () => [
-      process.execPath,
-      '--cpu-prof',
-      `--cpu-prof-dir=${clientDirectory}`,
-      ...nodeArgs(LOAD),
-    ],
+    generator: async () => [process.execPath, '--cpu-prof', `--cpu-prof-dir=${clientDirectory}`, LOAD],
   };
   const window = { warmupMs: 1_000, measureMs: Number(flags.seconds) * 1_000 };
   const pids = nodes.map((server) => server.pid);

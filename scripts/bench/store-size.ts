@@ -3,7 +3,7 @@
  * catches up. Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the
  * results.
  *
- *   node --import ./scripts/ts-loader.mjs scripts/bench/store-size.ts [options]
+ *   node scripts/bench/store-size.ts [options]
  *
  *   --keys 5000000                                   # 9 GiB of memory, 12 of disk
  *   --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk

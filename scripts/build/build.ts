@@ -13,6 +13,14 @@ const COMPILE = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json']
 /** Matches what the compiler writes. `bin` and `console` hold bundles, which have no single source. */
 const COMPILED = /^(?!bin\/|console\/)(.*)\.(?:js|d\.ts)$/u;
 
+if (!['esbuild', 'typescript'].every((name) => existsSync(path.join(ROOT, 'node_modules', name)))) {
+  process.stderr.write(
+    'The development dependencies of Quorate are not installed.\n' +
+      'Run this first: npm ci --include=dev --ignore-scripts\n',
+  );
+  process.exit(1);
+}
+
 await buildIfStale(ROOT, async () => {
   process.stderr.write('Building Quorate (dist is missing or out of date)...\n');
   const { status } = spawnSync(process.execPath, COMPILE, { cwd: ROOT, stdio: 'inherit' });

@@ -1,6 +1,6 @@
 /**
  * Tests the server archive on arm64, emulated by QEMU:
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/arm64.ts [ARCHIVE]`
+ * `node scripts/campaigns/arm64.ts [ARCHIVE]`
  *
  * Without an argument, it packs the current build. It needs Debian on x64, and fetches Node.js from Debian
  * sid.

@@ -1,6 +1,6 @@
 /**
  * Runs the attacks of test/faults/attacks/kinds/ at full size against a cluster with default settings:
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/attacks.ts [ATTACK…]`
+ * `node scripts/campaigns/attacks.ts [ATTACK…]`
  *
  *   ATTACK        only this attack, such as mutated-messages; default: all attacks
  *   --seconds S   attacks with random input run for this time

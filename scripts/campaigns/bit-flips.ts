@@ -2,7 +2,7 @@
  * Flips every single bit in 64 KiB of a data directory on the simulated disk: log, hard state, identity,
  * watermark, snapshots and their manifests. After each flip, the real storage code opens the directory and
  * reads everything. A full run takes some minutes:
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/bit-flips.ts`
+ * `node scripts/campaigns/bit-flips.ts`
  *
  *   --every N   flips only every Nth bit; default 1
  *   --from N    the first bit to flip, counted from 0; default 0

@@ -1,6 +1,6 @@
 /**
  * Sends generated requests to Quorate and to etcd, and compares the responses:
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/etcd-fuzz.ts --calls 1000000`
+ * `node scripts/campaigns/etcd-fuzz.ts --calls 1000000`
  *
  *   --calls N   default 100,000
  *   --seed S    random and printed by default

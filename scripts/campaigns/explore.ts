@@ -1,6 +1,6 @@
 /**
  * Runs the model checker on the real Raft core (docs/internals/simulator.md#the-model-checker):
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/explore.ts`
+ * `node scripts/campaigns/explore.ts`
  *
  * Larger bounds, such as `--scenario pull-joint --proposals 1 --minutes 20`, need a larger heap: pass
  * `--max-old-space-size=6000` to Node.js.

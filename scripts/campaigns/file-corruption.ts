@@ -1,7 +1,7 @@
 /**
  * Corrupts random files of real nodes, one at a time, including LevelDB's MANIFEST and CURRENT. It flips
  * bits, and truncates, deletes and swaps files:
- * `npm run build && node --import ./scripts/ts-loader.mjs scripts/campaigns/file-corruption.ts --times 400`
+ * `npm run build && node scripts/campaigns/file-corruption.ts --times 400`
  *
  * One node was stopped, and one was killed under load. When the directory is opened again, it must have the
  * same log and snapshots, or be rejected with an error code. Exits with 1 for any other outcome.

@@ -1,6 +1,6 @@
 /**
  * Checks that a power cut loses no acknowledged write:
- * `node --import ./scripts/ts-loader.mjs scripts/campaigns/powercuts.ts --cuts 50`
+ * `node scripts/campaigns/powercuts.ts --cuts 50`
  *
  * A cluster of real processes writes under load. At random moments, all its disks are copied in the state
  * that a power cut of all machines would leave (test/faults/powercuts/disks.ts), and nodes are started from

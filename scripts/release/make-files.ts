@@ -15,7 +15,6 @@ import { withEngine } from '../../test/support/engine/engine.ts';
 import { findProgram } from '../../test/support/engine/system-packages.ts';
 import { Cluster } from '../../test/support/harness/cluster.ts';
 import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.ts';
-import { nodeArgs } from '../../test/support/node-args.ts';
 import { HELM, provideFromConda } from '../../test/support/programs/conda-programs.ts';
 import { builtLevel } from '../../test/support/versions/format-tables.ts';
 import { recordedVersions, unpack } from '../../test/support/versions/recordings.ts';
@@ -33,8 +32,8 @@ assert(
   'this feature level has no recording: run scripts/release/record-version.ts',
 );
 await run('npm', ['pack', '--ignore-scripts', '--pack-destination', files]);
-await run(process.execPath, nodeArgs('scripts/build/pack-client.ts', files));
-await run(process.execPath, nodeArgs('scripts/build/pack-server.ts', files));
+await run(process.execPath, ['scripts/build/pack-client.ts', files]);
+await run(process.execPath, ['scripts/build/pack-server.ts', files]);
 await writeFile(fileOf('quorate-kv', 'cdx.json'), await listOfPackages('.'));
 await writeFile(fileOf(CLIENT.name, 'cdx.json'), await listOfPackages('.', CLIENT));
 const server = path.join(await unpack(fileOf('quorate-server', 'tar.gz'), scratch), `quorate-${version}`);

@@ -2,8 +2,8 @@
  * Captures docs/images/partition.png: runs `npm run demo:partition` on a pseudo-terminal, and renders its
  * output with the ANSI colors that it prints. Needs Docker, which this command provides:
  *
- *   node --import ./scripts/ts-loader.mjs test/support/engine/run.ts \
- *     node --import ./scripts/ts-loader.mjs scripts/release/partition-picture.ts
+ *   node test/support/engine/run.ts \
+ *     node scripts/release/partition-picture.ts
  */
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';

@@ -1,6 +1,6 @@
 /**
  * Records the data of this version for the tests of later ones:
- * `node --import ./scripts/ts-loader.mjs scripts/release/record-version.ts`
+ * `node scripts/release/record-version.ts`
  *
  * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package.
  * Rejects a level that is recorded or released already.

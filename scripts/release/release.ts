@@ -10,7 +10,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { run } from '../../test/support/engine/command.ts';
-import { nodeArgs } from '../../test/support/node-args.ts';
 import { checksumsOf } from '../../test/support/versions/recordings.ts';
 import { releaseOf } from '../../test/support/versions/release-edits.ts';
 
@@ -42,7 +41,7 @@ async function release(clone: string, files: string) {
   await show(clone, 'npm', 'ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   await show(clone, 'npm', 'run', 'build');
   await show(clone, 'npx', 'vitest', 'run', 'test/process/upgrade/recorded.test.ts');
-  await show(clone, process.execPath, ...nodeArgs('scripts/release/make-files.ts', files));
+  await show(clone, process.execPath, 'scripts/release/make-files.ts', files);
   const sums = await checksumsOf(files);
   await writeFile(path.join(files, 'SHA256SUMS'), sums);
   await cp(files, RELEASE, { recursive: true });

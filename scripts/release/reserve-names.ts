@@ -20,9 +20,7 @@ const PLACEHOLDER_VERSION = '0.0.0-reserved';
 const [owner = '', ...npmOptions] = process.argv.slice(2);
 try {
   if (owner === '' || owner.startsWith('-')) {
-    throw new Error(
-      'usage: node --import ./scripts/ts-loader.mjs scripts/release/reserve-names.ts OWNER [NPM_OPTION…]',
-    );
+    throw new Error('usage: node scripts/release/reserve-names.ts OWNER [NPM_OPTION…]');
   }
   checkOwner(owner);
   const free = await findFreeNames(owner, npmOptions);

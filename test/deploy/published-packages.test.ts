@@ -2,7 +2,6 @@
  * Publishes a prepared clone to a local registry, and follows its README and guides with the newest npm, pnpm
  * and Yarn. The first test publishes what the others install.
  * @module-tag docker
- * @module-tag node-24
  * @module-tag long
  */
 import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -18,9 +17,9 @@ import { paths, ROOT, readText } from '../tidy/repository.ts';
 import { type Registry, startRegistry } from './support/registry.ts';
 
 const timeout = 600_000;
-const RESERVE = 'node --import ./scripts/ts-loader.mjs scripts/release/reserve-names.ts';
-const CHECK = `node --import ./scripts/ts-loader.mjs scripts/release/check-tag.ts ada/quorate "v$(node -p 'require("./package.json").version')"`;
-const PUBLISH = 'node --import ./scripts/ts-loader.mjs scripts/release/publish-packages.ts';
+const RESERVE = 'node scripts/release/reserve-names.ts';
+const CHECK = `node scripts/release/check-tag.ts ada/quorate "v$(node -p 'require("./package.json").version')"`;
+const PUBLISH = 'node scripts/release/publish-packages.ts';
 const MANAGERS = [
   { name: 'npm', add: 'npm install', exec: 'npx --no --', node: 'node', reinstall: 'npm ci' },
   { name: 'pnpm', add: 'pnpm add', exec: 'pnpm', node: 'node', reinstall: 'pnpm install --frozen-lockfile' },
@@ -61,7 +60,7 @@ beforeAll(async () => {
     'clone',
     `git init; git config user.name Ada; git config user.email ada@example.com; git add .; git commit -qm copy
     npm run release:prepare -- ada
-    mkdir release; npm pack --ignore-scripts --pack-destination release; node --import ./scripts/ts-loader.mjs scripts/build/pack-client.ts release`,
+    mkdir release; npm pack --ignore-scripts --pack-destination release; node scripts/build/pack-client.ts release`,
   );
 }, timeout);
 

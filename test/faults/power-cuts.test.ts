@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../support/harness/wait-for.ts';
-import { nodeArgs } from '../support/node-args.ts';
 import { report } from '../support/report.ts';
 import { MachineRoom } from './powercuts/disks.ts';
 import { type Plan, runPowerCuts, type Verdict } from './powercuts/run-power-cuts.ts';
@@ -51,7 +50,7 @@ test('a script that is killed while it mounts its disks leaves nothing behind ei
 
 /** Fails unless everything that the script has started is cleaned up. */
 async function killedOnce(what: string, reached: (dir: string) => boolean | Promise<boolean>): Promise<void> {
-  const script = spawn(process.execPath, nodeArgs(SCRIPT, '--cuts', '1000'), {
+  const script = spawn(process.execPath, [SCRIPT, '--cuts', '1000'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const said: string[] = [];

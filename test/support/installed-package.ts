@@ -4,8 +4,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-import { nodeArgs } from './node-args.ts';
-
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const run = promisify(execFile);
 
@@ -42,9 +40,7 @@ async function pack(dir: string): Promise<string> {
 }
 
 async function packClient(dir: string): Promise<string> {
-  return (
-    await run(process.execPath, nodeArgs('scripts/build/pack-client.ts', dir), { cwd: ROOT })
-  ).stdout.trim();
+  return (await run(process.execPath, ['scripts/build/pack-client.ts', dir], { cwd: ROOT })).stdout.trim();
 }
 
 async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {

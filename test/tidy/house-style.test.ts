@@ -28,7 +28,6 @@ test('each directory of src and of src/server has a README.md', () => {
 
 /** The files that must run without our tools, and so cannot be TypeScript. */
 const JAVASCRIPT = [
-  'scripts/ts-loader.mjs',
   // These run in a pod, or in a project that has installed the package.
   'test/containers/support/in-pod/disk.mjs',
   'test/etcd/kubernetes/support/sdk-load.mjs',

@@ -38,7 +38,7 @@ test('the public surface is exactly the entry points that were decided', () => {
 test('the package says what it needs', () => {
   expect(manifest['type']).toBe('module');
   expect(manifest['license']).toBe('Apache-2.0');
-  expect(record(manifest['engines'])['node']).toBe('>=20.19');
+  expect(record(manifest['engines'])['node']).toBe('>=26');
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 
@@ -89,7 +89,7 @@ test('a build that the lockfile references but does not contain is reported', ()
   const owner = { optionalDependencies: { there: '1.0.0', 'not-there': '1.0.0' } };
   const packages = { 'node_modules/owner': owner, 'node_modules/there': {} };
   expect(missingBuilds({ packages })).toEqual([
-    'not-there is missing: run node --import ./scripts/ts-loader.mjs scripts/build/complete-lock.ts',
+    'not-there is missing: run node scripts/build/complete-lock.ts',
   ]);
 });
 

@@ -46,10 +46,7 @@ export function missingBuilds(lock: Readonly<Record<string, unknown>>): readonly
       .filter(
         ([name, version]) => EXACT.test(String(version)) && packages[`node_modules/${name}`] === undefined,
       )
-      .map(
-        ([name]) =>
-          `${name} is missing: run node --import ./scripts/ts-loader.mjs scripts/build/complete-lock.ts`,
-      ),
+      .map(([name]) => `${name} is missing: run node scripts/build/complete-lock.ts`),
   );
 }
 

@@ -11,7 +11,6 @@ import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import { nodeArgs } from '../../../test/support/node-args.ts';
 import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
 import { epochMs } from '../generator.ts';
 
@@ -92,9 +91,7 @@ export class Fleet {
     use: (fleet: Fleet) => Promise<T>,
   ): Promise<T> {
     const command =
-      client === 'go'
-        ? [await (goProgram ??= buildGoProgram(GO_SOURCE))]
-        : [process.execPath, ...nodeArgs(SDK_PROCESS)];
+      client === 'go' ? [await (goProgram ??= buildGoProgram(GO_SOURCE))] : [process.execPath, SDK_PROCESS];
     const order = { ...options, ttlMs: TTL_MS };
     const rampMs =
       Math.ceil(clients / (options.tls === undefined ? MAX_STARTS_PER_TTL : MAX_TLS_STARTS_PER_TTL)) * TTL_MS;

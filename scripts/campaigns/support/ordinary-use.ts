@@ -9,20 +9,16 @@ import type { RunOptions } from '../../../test/faults/soak/ordinary/results.ts';
 import { attempt } from '../../../test/support/engine/command.ts';
 import { COMPILER, howToInstall, provide } from '../../../test/support/engine/system-packages.ts';
 import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
-import { nodeArgs } from '../../../test/support/node-args.ts';
-import { provideNode } from '../../../test/support/programs/conda-programs.ts';
 import { buildGoProgram, GO } from '../../../test/support/programs/go-programs.ts';
 import { installPackages } from '../../../test/support/programs/npm-packages.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const NODE_VERSION = '24';
 const RUN = 'test/faults/soak/ordinary';
 /** Everything that the run imports or starts. */
 const COPIED = [
   'package.json',
   'dist',
   'src',
-  'scripts/ts-loader.mjs',
   'test/faults',
   'test/simulator',
   'test/support',
@@ -43,9 +39,8 @@ export async function runOrdinaryUse(options: Omit<RunOptions, 'commit' | 'goPro
     const missing = await provide([COMPILER, ...GO], (line) => process.stdout.write(`${line}\n`));
     if (missing.length > 0) throw new Error(howToInstall(missing));
     const goProgram = await buildGoProgram(path.join(copy, RUN, 'programs/etcd-client.go'));
-    const node = path.join(await provideNode(NODE_VERSION), 'node');
-    const args = nodeArgs(path.join(copy, RUN, 'main.ts'), JSON.stringify({ ...options, commit, goProgram }));
-    const child = spawn(node, args, { cwd: copy, stdio: ['ignore', 'inherit', 'inherit'] });
+    const args = [path.join(copy, RUN, 'main.ts'), JSON.stringify({ ...options, commit, goProgram })];
+    const child = spawn(process.execPath, args, { cwd: copy, stdio: ['ignore', 'inherit', 'inherit'] });
     group.add(child);
     const [code] = await once(child, 'exit');
     return code ?? 1;

@@ -8,14 +8,13 @@ import { run } from '../../support/engine/command.ts';
 import { freePorts } from '../../support/harness/free-ports.ts';
 import { Leftovers } from '../../support/harness/leftovers.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
-import { provideNode } from '../../support/programs/conda-programs.ts';
 
 const TOOLS = ['npm@latest', 'pnpm@latest', '@yarnpkg/cli-dist@latest', 'verdaccio@latest'];
 
 export interface Registry extends AsyncDisposable {
   /** A temporary directory, which is also the home of the package managers. */
   readonly dir: string;
-  /** The variables that select the package managers, Node.js 24 and this registry. */
+  /** The variables that select the package managers and this registry. */
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -25,7 +24,7 @@ export async function startRegistry(): Promise<Registry> {
   const leftovers = new Leftovers();
   leftovers.addDirectory(dir);
   const tools = path.join(dir, 'tools');
-  const PATH = [`${tools}/node_modules/.bin`, await provideNode('24'), process.env['PATH']].join(':');
+  const PATH = [`${tools}/node_modules/.bin`, process.env['PATH']].join(':');
   await run('npm', ['install', '--prefix', tools, '--no-audit', '--no-fund', ...TOOLS], { env: { PATH } });
 
   const address = `127.0.0.1:${(await freePorts(1)).join()}`;

@@ -1,7 +1,7 @@
 /**
  * Runs attacks without credentials against nodes with TLS:
  *
- *   node --import ./scripts/ts-loader.mjs test/faults/attacks/anonymous-attack-process.ts PLAN
+ *   node test/faults/attacks/anonymous-attack-process.ts PLAN
  *
  * PLAN is a `Plan` as JSON. The node rejects most of what the attacks send, so an attack that fails begins
  * again until its time is over. Each runs in a thread of its own, because an attack that waits for a response

@@ -1,7 +1,7 @@
 /**
  * Runs one attack until it ends or receives SIGTERM:
  *
- *   node --import ./scripts/ts-loader.mjs test/faults/attacks/attack-process.ts FILE TARGET
+ *   node test/faults/attacks/attack-process.ts FILE TARGET
  *
  * TARGET is an `AttackContext` as JSON, without `signal`.
  */

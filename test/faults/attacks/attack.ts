@@ -13,7 +13,6 @@ import { connect, type Db } from 'quorate-kv';
 
 import { Cluster } from '../../support/harness/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
-import { nodeArgs } from '../../support/node-args.ts';
 
 /** A node and its addresses, as `host:port`. */
 export interface Target {
@@ -140,7 +139,7 @@ export async function runAttack(name: string, size: SizeName, change: AnySize = 
   const attack = await attackNamed(name);
   return await measure(attack, { size, tls: false }, (cluster, leader) => {
     const target = { cluster, leader, size: { ...attack[size], ...change }, localAddress: ATTACKER_ADDRESS };
-    return nodeArgs(ATTACKER, path.join(ATTACKS, `${name}.ts`), JSON.stringify(target));
+    return [ATTACKER, path.join(ATTACKS, `${name}.ts`), JSON.stringify(target)];
   });
 }
 
@@ -148,7 +147,7 @@ export async function runAttack(name: string, size: SizeName, change: AnySize = 
 export async function runAnonymously(names: readonly string[], size: SizeName): Promise<Outcome> {
   return await measure({}, { size, tls: true }, ({ nodes }, { id: leader }) => {
     const plan = { names, size, eachMs: ANONYMOUS_MS[size], nodes, leader, localAddress: ATTACKER_ADDRESS };
-    return nodeArgs(ANONYMOUS_ATTACKER, JSON.stringify(plan));
+    return [ANONYMOUS_ATTACKER, JSON.stringify(plan)];
   });
 }
 

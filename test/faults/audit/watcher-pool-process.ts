@@ -2,7 +2,7 @@
  * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost
  * does not delay the test:
  *
- *   node --import ./scripts/ts-loader.mjs test/faults/audit/watcher-pool-process.ts \
+ *   node test/faults/audit/watcher-pool-process.ts \
  *     HOST:PORT CONNECTIONS WATCHES-EACH FROM
  *
  * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with

@@ -6,7 +6,6 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../../support/harness/wait-for.ts';
-import { nodeArgs } from '../../support/node-args.ts';
 
 const PROGRAM = fileURLToPath(new URL('watcher-pool-process.ts', import.meta.url));
 
@@ -40,7 +39,7 @@ export class WatcherPool implements Disposable {
     { connections, watchesEach, from }: WatcherPoolPlan,
   ): Promise<WatcherPool> {
     const numbers = [connections, watchesEach, from].map(String);
-    const pool = new WatcherPool(spawn(process.execPath, nodeArgs(PROGRAM, address, ...numbers)));
+    const pool = new WatcherPool(spawn(process.execPath, [PROGRAM, address, ...numbers]));
     await pool.#line();
     return pool;
   }

@@ -1,7 +1,7 @@
 /**
  * A program that holds a lock and writes under it, to be paused in the meantime (SIGSTOP):
  *
- *   node --import ./scripts/ts-loader.mjs test/faults/scenarios/lock-holder.ts URL LOCK GUARDED TTL_MS
+ *   node test/faults/scenarios/lock-holder.ts URL LOCK GUARDED TTL_MS
  *
  * Reads one command per line from standard input, and answers each with a line of JSON.
  *

@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
-import { nodeArgs } from '../../support/node-args.ts';
 import { MAX_LATENESS_MS, putWith } from './lease-audit.ts';
 import type { RecordedResponse } from './recorder.ts';
 import type { Scenario } from './scenario.ts';
@@ -96,7 +95,7 @@ class Holder implements AsyncDisposable {
 
   static async start(context: ScenarioContext): Promise<Holder> {
     const url = `quorate://${context.cluster.nodes.map(({ client }) => client).join(',')}`;
-    const child = spawn(process.execPath, nodeArgs(PROGRAM, url, LOCK, GUARDED, String(TTL_MS)));
+    const child = spawn(process.execPath, [PROGRAM, url, LOCK, GUARDED, String(TTL_MS)]);
     const holder = new Holder(context, child);
     holder.#lease = BigInt(String((await holder.#response())['lease']));
     return holder;

@@ -6,7 +6,6 @@ import { afterAll, onTestFailed } from 'vitest';
 
 import { Leftovers } from '../../support/harness/leftovers.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
-import { nodeArgs } from '../../support/node-args.ts';
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 
@@ -49,7 +48,7 @@ export class RunningCommand implements AsyncDisposable {
     program: string = MAIN,
     wrapper: readonly string[] = [],
   ) {
-    const [command = '', ...words] = [...wrapper, process.execPath, ...nodeArgs(program, ...args)];
+    const [command = '', ...words] = [...wrapper, process.execPath, program, ...args];
     const child = spawn(command, words, { env: { ...envWithoutQuorateVariables(), ...NO_CONTEXTS, ...env } });
     this.#child = child;
     leftovers.addProcess(child.pid);

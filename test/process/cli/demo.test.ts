@@ -423,7 +423,6 @@ test.each([
     await writeFile(path.join(dir, 'package.json'), JSON.stringify({ scripts }));
     await mkdir(path.join(dir, 'scripts/build'), { recursive: true });
     await writeFile(path.join(dir, 'scripts/build/build.ts'), '');
-    await symlink(path.join(ROOT, 'scripts/ts-loader.mjs'), path.join(dir, 'scripts/ts-loader.mjs'));
     await symlink(path.join(ROOT, 'dist'), path.join(dir, 'dist'));
     await mkdir(path.join(dir, 'node_modules/.bin'), { recursive: true });
     await symlink(MAIN, path.join(dir, 'node_modules/.bin/quorate'));

@@ -10,7 +10,6 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { nodeArgs } from '../../support/node-args.ts';
 import { ROOT } from '../../tidy/repository.ts';
 
 /** Runs a program until it exits for any reason, and returns the files of this repository that V8 has run. */
@@ -18,7 +17,7 @@ function filesLoadedBy(program: string, args: readonly string[]): readonly strin
   const dir = mkdtempSync(path.join(tmpdir(), 'quorate-loading-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const env = { ...process.env, NODE_V8_COVERAGE: dir };
-  spawnSync(process.execPath, nodeArgs(program, ...args), { cwd: ROOT, env });
+  spawnSync(process.execPath, [program, ...args], { cwd: ROOT, env });
   return readdirSync(dir).flatMap((name) => {
     const { result }: { result: { url: string }[] } = JSON.parse(readFileSync(path.join(dir, name), 'utf8'));
     return result.map(({ url }) => url.replace(`${pathToFileURL(ROOT).href}/`, ''));

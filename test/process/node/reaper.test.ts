@@ -7,13 +7,11 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { nodeArgs } from '../../support/node-args.ts';
-
 const REAPER = fileURLToPath(new URL('../../support/harness/reaper.ts', import.meta.url));
 
 test('the reaper terminates the processes of a registered directory, also those that were not registered', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-reaper-'));
-  const reaper = spawn(process.execPath, nodeArgs(REAPER), { stdio: ['pipe', 'inherit', 'inherit'] });
+  const reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'inherit', 'inherit'] });
   const node = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1_000)', '--', dir]);
   await once(node, 'spawn');
   const ended = once(node, 'exit');

@@ -3,7 +3,6 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 
-import { nodeArgs } from '../../support/node-args.ts';
 import { ROOT } from '../../support/source-edits.ts';
 import type { RunResult } from '../index.ts';
 
@@ -71,7 +70,7 @@ export class SeedProcess {
   /** Runs the sources below `root`, which is the repository or a copy with a mutant. */
   constructor(root = ROOT, v8Flags: readonly string[] = []) {
     const memory = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64'];
-    this.#child = spawn(process.execPath, [...memory, ...v8Flags, ...nodeArgs(path.join(root, CHILD))]);
+    this.#child = spawn(process.execPath, [...memory, ...v8Flags, path.join(root, CHILD)]);
     this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
     // A write fails if the process has ended. `run` reports that.
     this.#child.stdin.on('error', () => {});

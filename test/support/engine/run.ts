@@ -2,14 +2,13 @@
  * Runs a command with an engine and a node's image, and exits with its code. The image is made from `dist`,
  * so this first builds if `dist` is missing or stale.
  *
- *   node --import ./scripts/ts-loader.mjs test/support/engine/run.ts COMMAND ARG…
+ *   node test/support/engine/run.ts COMMAND ARG…
  */
 
 import { spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { nodeArgs } from '../node-args.ts';
 import type { Env } from './command.ts';
 import { withEngine } from './engine.ts';
 import { EngineMissing } from './missing.ts';
@@ -22,12 +21,10 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   if (command === undefined) {
-    process.stderr.write(
-      'usage: node --import ./scripts/ts-loader.mjs test/support/engine/run.ts COMMAND ARG…\n',
-    );
+    process.stderr.write('usage: node test/support/engine/run.ts COMMAND ARG…\n');
     return 2;
   }
-  const { status } = spawnSync(process.execPath, nodeArgs(BUILD), { stdio: 'inherit' });
+  const { status } = spawnSync(process.execPath, [BUILD], { stdio: 'inherit' });
   if (status !== 0) return status ?? 1;
   try {
     return await withEngine((env) => execute(command, env));

@@ -1,8 +1,6 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import { nodeArgs } from '../node-args.ts';
-
 const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
 
 /**
@@ -11,7 +9,7 @@ const REAPER = fileURLToPath(new URL('reaper.ts', import.meta.url));
  */
 export class Leftovers {
   /** It has its own process group, so that Ctrl-C cannot kill it before it has installed its handlers. */
-  readonly #reaper = spawn(process.execPath, nodeArgs(REAPER), {
+  readonly #reaper = spawn(process.execPath, [REAPER], {
     stdio: ['pipe', 'ignore', 'inherit'],
     detached: true,
   });

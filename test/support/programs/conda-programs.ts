@@ -83,12 +83,3 @@ export const KUBERNETES: CondaPrograms = {
     'coredns',
   ],
 };
-
-/** Returns the directory with `node` and `npm` of a major version. */
-export async function provideNode(version: string): Promise<string> {
-  return await provideFromConda({
-    name: `nodejs-${version}`,
-    packages: [`nodejs=${version}`],
-    programs: ['node', 'npm'],
-  });
-}

@@ -5,12 +5,10 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';
 
-import { nodeArgs } from '../node-args.ts';
-
 const BUILD = path.join(import.meta.dirname, '../../../scripts/build/build.ts');
 
 function build(): void {
-  execFileSync(process.execPath, nodeArgs(BUILD), { stdio: 'inherit' });
+  execFileSync(process.execPath, [BUILD], { stdio: 'inherit' });
 }
 
 export function setup(project: TestProject): void {

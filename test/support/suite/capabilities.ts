@@ -27,7 +27,6 @@ import {
   KUBERNETES,
   OBJECT_STORAGE,
   provideFromConda,
-  provideNode,
 } from '../programs/conda-programs.ts';
 import { GO } from '../programs/go-programs.ts';
 import { provideRuntimes } from '../programs/javascript-runtimes.ts';
@@ -114,11 +113,6 @@ const TABLE = {
   runtimes: {
     offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache directory',
     download: provideRuntimes,
-    onlyFull: true,
-  },
-  'node-24': {
-    offers: 'Node.js 24 for the newest package managers, from conda-forge into a cache directory',
-    download: async () => await provideNode('24'),
     onlyFull: true,
   },
   'earlier-builds': {

@@ -116,7 +116,6 @@ export const TIERS: readonly Tier[] = [
     needs: [
       'docker',
       'compose',
-      'node-24',
       'systemd',
       'object-storage',
       'haproxy',

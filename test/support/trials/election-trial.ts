@@ -10,7 +10,6 @@ import { connect } from 'quorate-kv';
 import type { Cluster } from '../harness/cluster.ts';
 import { Leftovers } from '../harness/leftovers.ts';
 import { waitFor } from '../harness/wait-for.ts';
-import { nodeArgs } from '../node-args.ts';
 
 interface Leader {
   readonly token: number;
@@ -114,7 +113,7 @@ export class ElectionTrial {
 
   #launch(): void {
     const { candidates, ttlMs } = this.#plan;
-    const args = nodeArgs(PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`);
+    const args = [PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     this.#leftovers.addProcess(child.pid);
     child.once('exit', () => this.#leftovers.removeProcess(child.pid));

@@ -28,9 +28,8 @@ function write(name: string, text: string): void {
   writeFileSync(at(name), text);
 }
 
-/** Uses the loader of the tiny project, because that checks the project's dependencies. */
 const build = () =>
-  spawnSync(process.execPath, ['--import', './scripts/ts-loader.mjs', 'scripts/build/build.ts'], {
+  spawnSync(process.execPath, ['scripts/build/build.ts'], {
     cwd: root,
     encoding: 'utf8',
   });
@@ -39,9 +38,7 @@ const rebuilds = (): boolean => build().stderr.includes('Building');
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'quorate-build-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const name of ['scripts/build', 'scripts/ts-loader.mjs']) {
-    cpSync(path.join(ROOT, name), at(name), { recursive: true });
-  }
+  cpSync(path.join(ROOT, 'scripts/build'), at('scripts/build'), { recursive: true });
   write('package.json', '{ "type": "module" }');
   write('scripts/build/bundle.ts', '');
   write('node_modules/typescript/bin/tsc', COMPILER);

@@ -8,7 +8,6 @@ import type { Cluster } from '../../../support/harness/cluster.ts';
 import { MAIN } from '../../../support/harness/local-node.ts';
 import type { ProcessGroup } from '../../../support/harness/process-group.ts';
 import { type Command, SupervisedProcess } from '../../../support/harness/supervised-process.ts';
-import { nodeArgs } from '../../../support/node-args.ts';
 import type { ProgramSettings } from './programs/program.ts';
 import type { Results } from './results.ts';
 
@@ -125,10 +124,6 @@ async function createUsers(cluster: Cluster, password: string) {
 function script(file: string): Command {
   return {
     program: process.execPath,
-    args: [
-      '--expose-gc',
-      '--max-semi-space-size=16',
-      ...nodeArgs(path.join(import.meta.dirname, 'programs', file)),
-    ],
+    args: ['--expose-gc', '--max-semi-space-size=16', path.join(import.meta.dirname, 'programs', file)],
   };
 }
