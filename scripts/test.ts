@@ -33,8 +33,6 @@ interface Options {
 }
 
 const ROOT = path.resolve(import.meta.dirname, '..');
-/** The minimum version in `engines.node`. */
-const MIN_NODE = [20, 19] as const;
 const TESTED = TIERS.filter(({ campaign }) => campaign !== true);
 const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
 
@@ -63,11 +61,6 @@ function handBack() {
 async function main() {
   const options = parseOptions();
   if (typeof options === 'number') return options;
-  if (!nodeIsSupported(process.versions.node)) {
-    print(`Quorate needs Node ${MIN_NODE.join('.')} or newer; this is ${process.versions.node}.`);
-    print('0 passed, 1 failed');
-    return 1;
-  }
   const startedAt = performance.now();
   const { outcomes, lacks } = await runAll(options);
   heading(`result after ${Math.round((performance.now() - startedAt) / 1_000)} s`);
@@ -219,11 +212,6 @@ function execute(program: string, args: readonly string[], env: Env = {}): Promi
     });
     child.once('exit', (code) => resolve(code ?? 128));
   });
-}
-
-function nodeIsSupported(version: string) {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > MIN_NODE[0] || (major === MIN_NODE[0] && minor >= MIN_NODE[1]);
 }
 
 function heading(title: string) {

@@ -40,11 +40,8 @@ export function traceQuorate({ includeKeys = false } = {}): () => void {
     asyncEnd(call: TracedCall): void {
       spans.get(call)?.setAttributes({ 'quorate.node': call.node }).end();
     },
-    // The types of Node.js require all five events.
-    end(): void {},
-    asyncStart(): void {},
   };
-  const calls = tracingChannel<unknown, TracedCall>('quorate.call');
+  const calls = tracingChannel<TracedCall>('quorate.call');
   calls.subscribe(subscriber);
   return () => calls.unsubscribe(subscriber);
 }

@@ -21,7 +21,7 @@ const COMMAND_LINE: BuildOptions = {
   outdir: OUT,
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
 };
 
 // `start` and the other commands are ES modules in chunks, of which a command loads only those that it needs.
@@ -35,14 +35,14 @@ const programs = await bundle({
   // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become
   // part of the bundle, so that users install nothing for them.
   external: Object.keys(dependencies),
-  plugins: [loadWithRequire(['@grpc/grpc-js', 'commander', 'level', 'pino', 'ws'])],
+  plugins: [loadWithRequire(['@grpc/grpc-js', 'level', 'pino', 'ws'])],
 });
 
 // The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would
-// take a third of their time. It contains what it uses of four dependencies: the CommonJS entry of msgpackr
-// would load a native addon that the SDK does not use, string-width is an ES module, little of valibot is
-// needed, and croner would be one more file to find and load for every command.
-const IN_ENTRY = new Set(['croner', 'msgpackr', 'string-width', 'valibot']);
+// take a third of their time. It contains what it uses of five dependencies: the CommonJS entry of msgpackr
+// would load a native addon that the SDK does not use, commander and string-width are ES modules, little of
+// valibot is needed, and croner would be one more file to find and load for every command.
+const IN_ENTRY = new Set(['commander', 'croner', 'msgpackr', 'string-width', 'valibot']);
 const entry = await bundle({
   ...COMMAND_LINE,
   entryPoints: { quorate: 'dist/cli/main.js' },
@@ -104,7 +104,7 @@ const required = await bundle({
   ...COMMONJS,
   entryPoints: ['.', ...SUBPATH_DIRECTORIES].map((dir) => path.join('dist/client', dir, 'index.js')),
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   // msgpackr is bundled here too, for the same reason as in the command line.
   external: ['ws', ...STORES],
 });

@@ -125,7 +125,7 @@ export class AdminClient {
     const route: Route = ROUTES[name];
     const { node, signal, retryForMs = 0, onRetry } = options;
     const giveUpAt = performance.now() + retryForMs;
-    for (let mayBeApplied = false; ; ) {
+    for (let mayBeApplied = false; ;) {
       try {
         if (node === undefined) return await this.#askCluster(route, params, options);
         return await this.#ask(route, params, { ...options, node });

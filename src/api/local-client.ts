@@ -47,9 +47,7 @@ export interface LocalWriteResponse {
  * watch.
  */
 export type LocalWatchMessage =
-  | Extract<ServerMessage, { type: 'progress' }>
-  | DecodedWatchEvents
-  | FailedMessage;
+  Extract<ServerMessage, { type: 'progress' }> | DecodedWatchEvents | FailedMessage;
 
 /**
  * Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request.

@@ -8,7 +8,7 @@ import { keyText } from './arguments/keys.ts';
 import type { RequestPayload } from './engine/rules/request-payload.ts';
 import type { CallDescription, CallTrace, TracedCall } from './requests/platform.ts';
 
-const calls = tracingChannel<unknown, TracedCall>('quorate.call');
+const calls = tracingChannel<TracedCall>('quorate.call');
 
 export const trace: CallTrace = {
   isOn: () => calls.hasSubscribers,

@@ -83,7 +83,7 @@ export class EtcdReader {
    * `LATEST_REVISION`, each page may have another revision.
    */
   async *list(revision: Revision): AsyncGenerator<readonly KvRecord[]> {
-    for (let key: Bytes | null = ZERO; key !== null; ) {
+    for (let key: Bytes | null = ZERO; key !== null;) {
       const page = await this.#range({
         key,
         range_end: ZERO,
@@ -102,7 +102,7 @@ export class EtcdReader {
    * sorted.
    */
   async *fetch(keys: readonly Bytes[], revision: Revision): AsyncGenerator<readonly KvRecord[]> {
-    for (let at = 0; at < keys.length; ) {
+    for (let at = 0; at < keys.length;) {
       const limit = this.#valuePageCount;
       const wanted = keys.slice(at, at + limit);
       const key = wanted[0];

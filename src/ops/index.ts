@@ -116,14 +116,11 @@ export type ReadTxn = Txn<ReadStep>;
 export type ReadStep = Read | ReadTxn;
 
 export type WriteResolution =
-  | { readonly type: 'applied'; readonly response: OperationResponse }
-  | { readonly type: 'never' };
+  { readonly type: 'applied'; readonly response: OperationResponse } | { readonly type: 'never' };
 
 /** What a handler returns: the response, or a generator that works in steps and then returns the response. */
 export type HandlerResult<N extends OpName> =
-  | ResponseOf<N>
-  | FailureResponse
-  | Generator<unknown, ResponseOf<N> | FailureResponse>;
+  ResponseOf<N> | FailureResponse | Generator<unknown, ResponseOf<N> | FailureResponse>;
 
 /**
  * A table with a function for each of the operations `Names`. A missing or wrongly typed row does not

@@ -43,12 +43,7 @@ type StateDirectory = (typeof STATE_DIRECTORIES)[number];
 type WorkerDirectory = 'worker' | 'idle' | 'alone' | 'woken';
 type ScheduleDirectory = 'schedule' | 'template' | 'lastRun';
 export type QueueDirectory =
-  | StateDirectory
-  | WorkerDirectory
-  | ScheduleDirectory
-  | 'item'
-  | 'dedup'
-  | 'dedupId';
+  StateDirectory | WorkerDirectory | ScheduleDirectory | 'item' | 'dedup' | 'dedupId';
 
 export function statusOfDirectory(dir: StateDirectory): JobStatus {
   return dir === 'suspect' ? 'waiting' : dir;

@@ -114,14 +114,7 @@ export type ResponseFields = Readonly<
 
 /** A request or response may omit the fields of these types. */
 export type OptionalFieldType =
-  | 'fence'
-  | 'lease'
-  | 'sequential'
-  | 'shared'
-  | 'secret'
-  | 'keyTtlMs'
-  | 'keyTtlMsOrKeep'
-  | 'optionalCount';
+  'fence' | 'lease' | 'sequential' | 'shared' | 'secret' | 'keyTtlMs' | 'keyTtlMsOrKeep' | 'optionalCount';
 
 /** The object that the fields `F` describe. */
 export type OpFieldValues<F, Types = BasicRequestFieldTypes> = {

@@ -19,8 +19,7 @@ import type { KeyAccess } from './spec.ts';
  * lock.
  */
 export type TouchedKeys =
-  | KeyAccess
-  | { readonly does: 'read'; readonly key: Bytes; readonly end?: never; readonly isPrefix: true };
+  KeyAccess | { readonly does: 'read'; readonly key: Bytes; readonly end?: never; readonly isPrefix: true };
 
 const WRITES: { readonly [N in WriteName]: { touches(request: OperationOf<N>): readonly KeyAccess[] } } = OPS;
 

@@ -98,7 +98,7 @@ async function createAuthority(dir: string, now: number): Promise<CertificateAut
 }
 
 export function toPem(key: KeyObject): string {
-  return String(key.export({ type: 'pkcs8', format: 'pem' }));
+  return key.export({ type: 'pkcs8', format: 'pem' });
 }
 
 function unusableCaError(

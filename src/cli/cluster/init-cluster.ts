@@ -44,7 +44,7 @@ export async function initCluster(
   options: InitClusterOptions,
 ): Promise<InitResult> {
   const untilMs = performance.now() + options.timeoutMs;
-  for (let mayHaveBootstrapped = false; ; ) {
+  for (let mayHaveBootstrapped = false; ;) {
     const responses = await fetchEndpointStatuses(connection);
     const result = await tryInit(connection, responses, options, untilMs);
     // After a lost response, the cluster that the nodes now have is the one that this command has asked for.

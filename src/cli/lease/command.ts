@@ -31,7 +31,9 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
         const { renewLease } = await import('./actions.ts');
-        await run(command, async ({ db, out }) => void (await renewLease(db, out, id)));
+        await run(command, async ({ db, out }) => {
+          await renewLease(db, out, id);
+        });
       }),
     lease
       .command('keep-alive')

@@ -49,10 +49,9 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   }
   const channel = new ImportChannel(context);
   using reporter = new ProgressLine(context.io.stderr);
-  const writer = new ImportWriter(
-    randomBytes(8).readBigInt64BE(),
-    async (step) => void (await channel.send(step)),
-  );
+  const writer = new ImportWriter(randomBytes(8).readBigInt64BE(), async (step) => {
+    await channel.send(step);
+  });
   const { signal } = context;
   const job = { writer, reporter, signal, skipsUsers: skipUsers, readAccess: () => channel.readAccess() };
   try {

@@ -13,7 +13,7 @@ export async function listExpiringKeys(
 ): Promise<ReadonlyMap<string, number>> {
   const admin = clusterClient({ ...context, connection: withKeepAlive(context.connection) });
   const found = new Map<string, number>();
-  for (let after: Uint8Array = Buffer.alloc(0); ; ) {
+  for (let after: Uint8Array = Buffer.alloc(0); ;) {
     const params = { keysOnly: true, atRevision: revision, after };
     const { records, resume } = await admin.call('scan', params, { signal: context.signal });
     for (const { key, remainingMs } of records) {

@@ -120,7 +120,7 @@ export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments
  * callback after the element, which is where a read has its options.
  */
 export function withoutIndex<T extends object>(options: T): Partial<T> {
-  return typeof options === 'number' && Number.isInteger(options) && options >= 0 ? {} : options;
+  return Number.isInteger(options) && Number(options) >= 0 ? {} : options;
 }
 
 /** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */

@@ -136,8 +136,7 @@ type EncodableItem<T, Format extends FormatName> = Format extends 'msgpack'
  * `Record`.
  */
 type EncodableField<T, Owner, Format extends FormatName> =
-  | Encodable<T, Format>
-  | Extract<T, Owner extends Record<string, unknown> ? undefined : undefined | Callable>;
+  Encodable<T, Format> | Extract<T, Owner extends Record<string, unknown> ? undefined : undefined | Callable>;
 
 /**
  * The type of `this` in an overload that applies only if `T` is known to have a part that the format rejects.

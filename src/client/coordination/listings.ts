@@ -219,7 +219,7 @@ async function findNames(
   const resumed = after === undefined ? first : `${keyPrefixOf(after)}$`;
   if (!resumed.startsWith(first)) throw invalidArgumentError('`after` must begin with `prefix`');
   const found = new Set<string>();
-  for (let start = resumed; found.size < limit; ) {
+  for (let start = resumed; found.size < limit;) {
     const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: true };
     const [page] = (await store.txn({ do: [scan] }, limits())).results;
     for (const { key } of page.entries) {

@@ -15,7 +15,7 @@ export function toJobFailure(thrown: unknown): JobFailure {
     if (!isError(thrown)) return failure;
     if (typeof thrown.stack === 'string') failure.stack = cut(thrown.stack, MAX_TEXT_LENGTHS.stack);
     const causes: string[] = [];
-    for (let { cause } = thrown; cause !== undefined && causes.length < MAX_INNER_ERRORS; ) {
+    for (let { cause } = thrown; cause !== undefined && causes.length < MAX_INNER_ERRORS;) {
       causes.push(describe(cause));
       failure.cause = cut(causes.join(': '), MAX_TEXT_LENGTHS.cause);
       cause = isError(cause) ? cause.cause : undefined;

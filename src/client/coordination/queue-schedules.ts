@@ -101,7 +101,7 @@ export class QueueSchedules {
   }
 
   async *list(limits: CallOptions): AsyncGenerator<ScheduleInfo> {
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page = await this.#readPage(after, () => limits);
       const wallMs = this.#wallMs();
       yield* page.map((stored) => toScheduleInfo(stored, wallMs));
@@ -137,7 +137,7 @@ export class QueueSchedules {
     const now = this.#queue.context.calls.driver.now();
     if (now < this.#nextRepair.at) return;
     this.#nextRepair.at = now + intervalMs;
-    for (let goesOn = true; goesOn; ) {
+    for (let goesOn = true; goesOn;) {
       // The worker's own requests report an outage or a missing permission.
       const page = await this.#readPage(this.#nextRepair.after, IN_BACKGROUND).catch(() => null);
       if (page === null) return;

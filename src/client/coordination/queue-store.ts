@@ -154,7 +154,7 @@ export class QueueStore<Out> {
     { after, before, size }: { readonly after: string; readonly before: string; readonly size: number },
     limits: TimeoutAndSignal,
   ): AsyncGenerator<readonly string[]> {
-    for (let last: string | undefined = after; last !== undefined; ) {
+    for (let last: string | undefined = after; last !== undefined;) {
       const ids: string[] = [];
       for (const prefix of dirs.map((dir) => this.key(dir))) {
         const range = { start: `${prefix}${last}\0`, end: prefix + before };

@@ -124,14 +124,7 @@ export interface PushStep extends JobOptions, FenceOptions {
 
 /** A transaction step that reads or writes keys. */
 export type KeyStep<In> =
-  | PutStep<In>
-  | DeleteStep
-  | IncrementStep
-  | GetStep
-  | GetManyStep
-  | ScanStep
-  | CountStep
-  | NestedStep<In>;
+  PutStep<In> | DeleteStep | IncrementStep | GetStep | GetManyStep | ScanStep | CountStep | NestedStep<In>;
 
 /**
  * A list of steps with any value type.

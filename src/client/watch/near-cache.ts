@@ -297,7 +297,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
     checkOptionNames('changes', options);
     const { signal } = this.#calls.limits(options);
-    for (let seen = this.#changedAt; ; ) {
+    for (let seen = this.#changedAt; ;) {
       if (signal?.aborted === true || (QuorateError.is(this.#end) && this.#end.code === 'CLOSED')) return;
       if (seen !== this.#changedAt) {
         seen = this.#changedAt;

@@ -25,8 +25,7 @@ const TIMEOUT_MS = 3_000;
 const AUTH_ERROR_CODES: ReadonlySet<unknown> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 export type LoginCredentials =
-  | { readonly accessToken: string }
-  | { readonly user: string; readonly password: string };
+  { readonly accessToken: string } | { readonly user: string; readonly password: string };
 
 export class NodeHttpClient {
   readonly admin: AdminClient;

@@ -43,7 +43,7 @@ export async function listDirectory(
   const items: TreeItem[] = [];
   const end = endOf(prefix);
   let start = rangeBoundBytes(from.startsWith(prefix) ? from : prefix);
-  for (let limit = PAGE_ITEMS + 1; ; ) {
+  for (let limit = PAGE_ITEMS + 1; ;) {
     let count = 0;
     for await (const { key } of store.scan(
       { start, end, includeInternal: true },

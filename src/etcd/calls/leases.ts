@@ -199,7 +199,7 @@ async function readAllKeys(
   const setHeldBytes = call.link.createBufferMeter();
   let bytes = 0;
   try {
-    for (let page = firstPage; page.length > 0; ) {
+    for (let page = firstPage; page.length > 0;) {
       call.signal.throwIfAborted();
       keys.push(...page);
       bytes = page.reduce((sum, { length }) => sum + length + KEY_BYTES, bytes);

@@ -49,8 +49,7 @@ function encodingCost(value: unknown): number {
  * nested message that needs several steps (`long`).
  */
 type EncodingStep =
-  | { readonly items: readonly unknown[] }
-  | { readonly long: unknown; readonly type: MessageType<unknown> };
+  { readonly items: readonly unknown[] } | { readonly long: unknown; readonly type: MessageType<unknown> };
 
 function* splitIntoSteps({ rule, type }: NamedField, value: unknown): Generator<EncodingStep> {
   let items: unknown[] = [];

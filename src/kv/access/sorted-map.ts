@@ -100,7 +100,7 @@ export class SortedSet {
 
 function* inOrder<Value, Item>(root: Tree<Value>, itemOf: (entry: Entry<Value>) => Item): MapIterator<Item> {
   const parents: Branch<Value>[] = [];
-  for (let tree = root; ; ) {
+  for (let tree = root; ;) {
     for (; tree !== null; tree = tree.left) parents.push(tree);
     const next = parents.pop();
     if (next === undefined) return;

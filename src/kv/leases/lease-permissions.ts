@@ -45,7 +45,7 @@ export function hasPermissionToAllKeys(
   { keys }: StoredLease,
 ): boolean {
   if (permissions === null) return true;
-  for (let start: string | null = ''; start !== null; ) {
+  for (let start: string | null = ''; start !== null;) {
     const [key] = keys.keys({ start, end: null }, 1);
     if (key === undefined) break;
     meter.charge(COST_US.row);

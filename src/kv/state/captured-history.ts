@@ -79,7 +79,7 @@ export class CapturedHistory {
   }
 
   *#sortedKeys(): Generator<readonly string[]> {
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       const texts = this.#nextKeyBatch(from);
       const last = texts.at(-1);
       if (last === undefined) return;

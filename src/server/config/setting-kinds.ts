@@ -18,8 +18,7 @@ export interface PeerAddress {
 }
 
 export type ParsedSetting<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly rule: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly rule: string };
 
 export interface SettingKind<T> {
   /** The placeholder in the help: `--data DIR`. */

@@ -105,7 +105,7 @@ export class ScratchFile implements ColdBlockStore {
   #writeSlot(slot: number, part: Uint8Array): void {
     this.#lastRead = NO_PAGES;
     const descriptor = (this.#descriptor ??= openAndUnlink(this.#path));
-    for (let written = 0; written < part.length; ) {
+    for (let written = 0; written < part.length;) {
       written += writeSync(descriptor, part, written, part.length - written, slot * SLOT_BYTES + written);
     }
     for (let page = 0; page * PAGE_BYTES < part.length; page += 1) {
@@ -118,7 +118,7 @@ export class ScratchFile implements ColdBlockStore {
   read(block: ColdBlockHandle, offset: number, length: number): Uint8Array {
     const { slots, bytes } = this.#requireBlock(block);
     const result = new Uint8Array(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = offset + done;
       const position = Math.floor(at / SLOT_BYTES);
       const from = at % SLOT_BYTES;

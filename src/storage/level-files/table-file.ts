@@ -39,8 +39,7 @@ export interface TableCorruption {
 }
 
 export type TablePart =
-  | { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] }
-  | TableCorruption;
+  { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] } | TableCorruption;
 
 /**
  * Yields all readable key versions in a table, and a report for each corrupt part. Continues past corruption.

@@ -59,7 +59,7 @@ export class LogReader {
     let bytes = 0;
     // If this read continues after the block that was read last, skip the search for the first block.
     let last = this.#latest?.end.index === from - 1 ? this.#latest : null;
-    for (let next = from; next <= to && (entries.length === 0 || bytes < maxBytes); ) {
+    for (let next = from; next <= to && (entries.length === 0 || bytes < maxBytes);) {
       const block: LogBlock | null =
         last === null ? await this.blockAt(next) : await this.#blockAfter(last, maxBytes - bytes);
       const continues = block !== null && (last === null || isSameChainPoint(block.previous, last.end));

@@ -32,7 +32,7 @@ export async function readBlocks(
   from: LogIndex,
   maxBytes: number,
 ): Promise<readonly EngineRecord[]> {
-  for (let key = blockKey(from); ; ) {
+  for (let key = blockKey(from); ;) {
     const records = await engine.page(key, blockKey(MAX_INDEX), maxBytes);
     const blocks = records.filter(isBlock);
     const last = records.at(-1);
@@ -55,7 +55,7 @@ export async function readBlockAt(
 /** Returns the keys of all records from the block that starts at index `first` to the end of the database. */
 export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise<readonly Uint8Array[]> {
   const keys: Uint8Array[] = [];
-  for (let from = blockKey(first); ; ) {
+  for (let from = blockKey(first); ;) {
     const page = await engine.keys(from, LAST_KEY, PAGE_KEYS);
     keys.push(...page);
     const last = page.at(-1);

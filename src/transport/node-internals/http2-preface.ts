@@ -33,7 +33,7 @@ export function detachFromHttpServer(socket: Socket, sent: Buffer): void {
   socket.on('data', () => {});
   const closed = socket.listeners('close');
   socket.removeAllListeners('close');
-  for (const each of closed) each.call(socket);
+  for (const each of closed) each.call(socket, false);
   for (const event of HTTP_EVENTS) socket.removeAllListeners(event);
   socket.pause();
   socket.setTimeout(0);

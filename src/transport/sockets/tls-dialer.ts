@@ -82,7 +82,7 @@ function checkNodeId(named: string | null, id: string): Error | undefined {
  */
 function toCertificateChain(certificate: DetailedPeerCertificate | object): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
-  for (let each = certificate; 'raw' in each && Buffer.isBuffer(each.raw); ) {
+  for (let each = certificate; 'raw' in each && Buffer.isBuffer(each.raw);) {
     chain.push(new X509Certificate(each.raw));
     const issuer: unknown = 'issuerCertificate' in each ? each.issuerCertificate : undefined;
     if (typeof issuer !== 'object' || issuer === null || issuer === each) break;

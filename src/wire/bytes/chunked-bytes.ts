@@ -38,7 +38,7 @@ export class ChunkedBytes {
 
   #takeAcrossChunks(count: number): Uint8Array {
     const piece = new Uint8Array(count);
-    for (let filled = 0; filled < count; ) {
+    for (let filled = 0; filled < count;) {
       const chunk = this.#chunks[0] ?? NOTHING;
       const part = chunk.subarray(this.#at, this.#at + count - filled);
       piece.set(part, filled);

@@ -3,8 +3,7 @@
  */
 
 export type DecodeResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 export interface FrameLimits {
   readonly maxFrameBytes: number;

@@ -56,8 +56,7 @@ function listWriter<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
 }
 
 type FieldValue<T extends keyof FieldTypes> =
-  | FieldTypes[T]
-  | (T extends OptionalFieldType ? undefined : never);
+  FieldTypes[T] | (T extends OptionalFieldType ? undefined : never);
 
 const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } = {
   key,

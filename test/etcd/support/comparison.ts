@@ -132,7 +132,7 @@ export class Comparison implements AsyncDisposable {
     const revisions = await Promise.all(servers.map(putFiller));
     const highest = Math.max(...revisions);
     for (const [at, server] of servers.entries()) {
-      for (let revision = revisions[at] ?? 0; revision < highest; ) revision = await putFiller(server);
+      for (let revision = revisions[at] ?? 0; revision < highest;) revision = await putFiller(server);
       await server.call(DELETE, { key: FILLER });
     }
     return highest + 1;

@@ -118,7 +118,7 @@ class Run {
 
   /** Nodes receive messages, accept connections and answer, until no messages are left. */
   #exchange(): void {
-    for (let isQuiet = false; !isQuiet; ) {
+    for (let isQuiet = false; !isQuiet;) {
       isQuiet = true;
       for (const { address, connection } of this.#fixture.dials.splice(0)) {
         if (connection !== this.#fixture.connection(address)) continue;

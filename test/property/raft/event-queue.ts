@@ -45,7 +45,7 @@ export class EventQueue {
   }
 
   #rise(from: number): void {
-    for (let slot = from, parent = (slot - 1) >> 1; slot > 0 && this.#before(slot, parent); ) {
+    for (let slot = from, parent = (slot - 1) >> 1; slot > 0 && this.#before(slot, parent);) {
       this.#swap(slot, parent);
       slot = parent;
       parent = (slot - 1) >> 1;
@@ -56,7 +56,7 @@ export class EventQueue {
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     this.#heap[0] = last;
-    for (let slot = 0; ; ) {
+    for (let slot = 0; ;) {
       let least = slot;
       for (const child of [2 * slot + 1, 2 * slot + 2]) {
         if (child < this.#heap.length && this.#before(child, least)) least = child;

@@ -16,7 +16,7 @@ const anyRange: fc.Arbitrary<TextRange> = fc.oneof(
 /** Finds one item after the other. */
 function pagesOf(index: RangeIndex<number>, key: string, rangeOf: (item: number) => TextRange | null) {
   const found: number[] = [];
-  for (let page = index.find(key, null, 1); page.length > 0; ) {
+  for (let page = index.find(key, null, 1); page.length > 0;) {
     found.push(...page);
     page = index.find(key, rangeOf(page.at(-1) ?? 0), 1);
   }

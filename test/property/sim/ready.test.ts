@@ -39,7 +39,7 @@ async function roll(seed: number, size: number, prefers: string): Promise<void> 
   await until(cluster, 'all are ready', () => cluster.nodes.every(saysReady));
   await cluster.put([{ key: 'kept', value: Buffer.from('through all losses') }]);
   const left = new Set(cluster.nodes);
-  for (let next = cluster.nodes.find(({ isLeader }) => !isLeader); next !== undefined; ) {
+  for (let next = cluster.nodes.find(({ isLeader }) => !isLeader); next !== undefined;) {
     const node = next;
     left.delete(node);
     node.crash(left.size % 2 === 0 ? 'kill' : 'power cut');

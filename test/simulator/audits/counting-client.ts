@@ -40,8 +40,7 @@ export interface IncrementCounts {
 }
 
 type IncrementOutcome =
-  | { readonly type: 'done'; readonly value: bigint }
-  | { readonly type: 'not done' | 'lost' };
+  { readonly type: 'done'; readonly value: bigint } | { readonly type: 'not done' | 'lost' };
 
 interface CountingClientParts {
   readonly driver: EngineDriver;

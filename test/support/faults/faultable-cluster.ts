@@ -166,8 +166,7 @@ export type FaultName = Exclude<
 >;
 
 export type Capability =
-  | { readonly isSupported: true }
-  | { readonly isSupported: false; readonly why: string };
+  { readonly isSupported: true } | { readonly isSupported: false; readonly why: string };
 export type Capabilities = Readonly<Record<FaultName, Capability>>;
 
 export const SUPPORTED: Capability = { isSupported: true };

@@ -59,7 +59,7 @@ class Sites {
 
   pass(ms: number): void {
     const { fixture } = this;
-    for (const until = fixture.now + ms; fixture.now < until; ) {
+    for (const until = fixture.now + ms; fixture.now < until;) {
       for (const { address, connection } of fixture.dials.splice(0)) {
         if (this.#nodes.get(address)?.isUp === true) fixture.engine.opened(connection, fixture.now);
         else fixture.disconnect(address);

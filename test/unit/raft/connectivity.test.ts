@@ -80,7 +80,7 @@ describe('a cluster has one stable leader within four election timeouts', LONG, 
   test('in random networks of five nodes in which some node has two-way links to two others', () => {
     const random = new RandomSource(3).stream('graphs');
     const names = 'ABCDE';
-    for (let count = 0; count < 60; ) {
+    for (let count = 0; count < 60;) {
       const density = random.between(30, 80);
       const graph = new Set([...allLinks(FIVE)].filter(() => random.chance(density)));
       const leader = random.pick(names.split(''));

@@ -216,7 +216,7 @@ export class FixtureNode {
 
   #respondToFetch({ fetch, from, to, maxBytes }: LogFetch): void {
     const entries: Entry[] = [];
-    for (let size = 0; from + entries.length <= to && size < maxBytes; ) {
+    for (let size = 0; from + entries.length <= to && size < maxBytes;) {
       const [entry] = this.disk.read(from + entries.length, to);
       if (entry === undefined) break;
       entries.push(entry);

@@ -35,7 +35,7 @@ export async function sortIncrementally<Item extends object>(
   const left = await sortIncrementally(items.slice(0, middle), compare, call);
   const right = await sortIncrementally(items.slice(middle), compare, call);
   const merged: Item[] = [];
-  for (let [atLeft, atRight] = [0, 0]; ; ) {
+  for (let [atLeft, atRight] = [0, 0]; ;) {
     const one = left[atLeft];
     const other = right[atRight];
     if (one === undefined || other === undefined) {

@@ -17,8 +17,7 @@ const MAX_CHAIN_LENGTH = 10;
  * CA.
  */
 export type ChainCheck =
-  | { readonly fault: string }
-  | { readonly serials: readonly string[]; readonly isFromPeerCa: boolean };
+  { readonly fault: string } | { readonly serials: readonly string[]; readonly isFromPeerCa: boolean };
 
 export class TrustStore {
   readonly #peerAuthorities: readonly X509Certificate[];
@@ -111,7 +110,7 @@ export function buildChain(
   authorities: readonly X509Certificate[],
 ): readonly X509Certificate[] | null {
   const chain = [own];
-  for (let last = own; chain.length <= intermediates.length + 1; ) {
+  for (let last = own; chain.length <= intermediates.length + 1;) {
     const isIssuer = (each: X509Certificate): boolean =>
       last.checkIssued(each) && last.verify(each.publicKey);
     const authority = authorities.find(isIssuer);

@@ -37,7 +37,9 @@ export function createClusterActions(
     },
     requireObservePermission: (method) => admin.require(caller, { permission: 'observe' }, method),
     requireAdminPermission: (operation) => admin.require(caller, NEEDS_ALL_PERMISSIONS, operation),
-    transfer: async (to) => void (await callRoute('transfer', new URLSearchParams({ to }), request)),
+    transfer: async (to) => {
+      await callRoute('transfer', new URLSearchParams({ to }), request);
+    },
     newMemberNumber: () => newMemberNumber(randomBytes(8)),
     changeMembers: async (change, timeoutMs) => {
       admin.require(caller, NEEDS_ALL_PERMISSIONS, 'members');

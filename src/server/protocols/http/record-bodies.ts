@@ -76,7 +76,7 @@ function* valueJson(value: Bytes): Generator<string> {
   const buffer = asBuffer(value);
   const isText = isUtf8(buffer);
   yield isText ? '"' : '{"b64":"';
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const end = isText ? characterStart(buffer, at + PART_BYTES) : at + PART_BYTES;
     const part = buffer.subarray(at, end);
     yield isText ? JSON.stringify(part.toString('utf8')).slice(1, -1) : part.toString('base64');

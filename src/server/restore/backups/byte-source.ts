@@ -29,7 +29,12 @@ export function streamSource(pieces: AsyncIterable<Uint8Array>): ByteSource {
     rest = rest.subarray(count);
     return count;
   };
-  return { read: (length) => fill(length, copyNext), close: async () => void (await iterator.return?.()) };
+  return {
+    read: (length) => fill(length, copyNext),
+    close: async () => {
+      await iterator.return?.();
+    },
+  };
 }
 
 /** Fills a new buffer by calls of `copyNext`, which returns how many bytes it has copied: 0 at the end. */

@@ -96,7 +96,7 @@ async function isMissingOrEmpty(target: string): Promise<boolean> {
 
 function directoriesUpTo(innermost: string, outermost: string): string[] {
   const dirs = [innermost];
-  for (let dir = innermost; dir !== outermost; ) {
+  for (let dir = innermost; dir !== outermost;) {
     dir = path.dirname(dir);
     dirs.push(dir);
   }

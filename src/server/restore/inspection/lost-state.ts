@@ -148,7 +148,7 @@ function recordOf(machine: StateMachine, key: Uint8Array): LostRecord | null {
 
 function* recordsOf(machine: StateMachine): Generator<LostRecord> {
   const scan = { type: 'scan', limit: 0, reverse: false, keysOnly: false, countOnly: false } as const;
-  for (let start = new Uint8Array(0); ; ) {
+  for (let start = new Uint8Array(0); ;) {
     const page = machine.query({ ...scan, range: { start, end: new Uint8Array(0) } }, PAGE);
     if (page.type !== 'scan') throw new Error(`unexpected scan result: ${page.type}`);
     for (const record of page.records) {

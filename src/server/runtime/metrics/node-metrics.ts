@@ -13,8 +13,7 @@ export interface RequestDiagnosticsChannel {
 
 /** The message published for each completed request: its duration, or its error code if it failed. */
 export type RequestEvent =
-  | { readonly kind: 'read' | 'write'; readonly ms: Millis }
-  | { readonly code: ErrorCode };
+  { readonly kind: 'read' | 'write'; readonly ms: Millis } | { readonly code: ErrorCode };
 
 /**
  * The counters and histograms of one `NodeRuntime`. They restart at 0 when the node installs a snapshot from

@@ -24,7 +24,7 @@ export class SharedNode {
   get records(): readonly KvRecord[] {
     const limits = { maxPageRecords: 1e9, maxPageBytes: 1 << 20 };
     const records: KvRecord[] = [];
-    for (let { start } = ALL; ; ) {
+    for (let { start } = ALL; ;) {
       const page = this.machine.query({ ...SCAN, range: { ...ALL, start }, keysOnly: true }, limits);
       const last = page.type === 'scan' ? page.records.at(-1) : undefined;
       if (page.type !== 'scan' || last === undefined) return records;

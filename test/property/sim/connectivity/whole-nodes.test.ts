@@ -107,7 +107,7 @@ describe('a cluster has one stable leader and serves clients within four electio
     tags: ['long'],
   }, async () => {
     const draws = new RandomSource(5).stream('graphs');
-    for (let count = 0; count < 10; ) {
+    for (let count = 0; count < 10;) {
       const density = draws.between(30, 80);
       const links = new Set([...allLinks(FIVE)].filter(() => draws.chance(density)));
       if (!hasHub(FIVE, links)) continue;

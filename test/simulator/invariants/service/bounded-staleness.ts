@@ -52,7 +52,7 @@ export class BoundedStaleness implements Invariant {
    * refines the estimate.
    */
   #trueAgeMs(ageMs: number, nowMs: number): number {
-    for (let longest = ageMs; ; ) {
+    for (let longest = ageMs; ;) {
       const longer = ageMs + this.#behindMs(nowMs - longest, nowMs);
       if (longer - longest < TOLERANCE_MS) return longer + 20 * TOLERANCE_MS;
       longest = longer;

@@ -68,7 +68,7 @@ export class ForkAudit {
    * meanwhile.
    */
   async wipeForkedNodesAndWait(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
-    for (let emptied = 0; ; ) {
+    for (let emptied = 0; ;) {
       await kernel.run(kernel.now() + POLL_MS);
       const isSettled = this.#sinceMs.size === 0;
       const stopped = this.#nodes.filter(({ isForked }) => isForked);

@@ -12,7 +12,7 @@ function mostKeysPerTurn(keyBytes: number): number {
   const fixture = new LoopFixture(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   let most = 0;
   const settle = (): void => {
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       const before = fixture.machine.keyCount;
       isBusy = fixture.loop.turn(NOW) <= NOW || fixture.writes.length > 0;
       most = Math.max(most, fixture.machine.keyCount - before);

@@ -28,7 +28,7 @@ class Leader {
 
   /** Advances the time in steps of `stepMs`. All entries commit immediately. */
   pass(ms: number, stepMs = 10): void {
-    for (const until = this.now + ms; this.now < until; ) {
+    for (const until = this.now + ms; this.now < until;) {
       this.now = Math.min(until, this.now + stepMs);
       this.#commit();
     }
