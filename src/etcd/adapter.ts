@@ -102,6 +102,10 @@ export class EtcdAdapter {
       // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js rejects new
       // calls while it sends a large response. Quorate limits the memory of clients itself.
       maxSessionMemory: 1_024,
+      // By default, Node.js closes a connection after 1,000 canceled calls, which etcd's clients reach in normal
+      // use. A client that cancels calls without end gets only its share of time here.
+      streamResetBurst: 1e9,
+      streamResetRate: 1e9,
       // No limit of streams is announced, because clients would make further calls wait without an error.
       settings: { initialWindowSize: WINDOW_BYTES },
     });
@@ -160,7 +164,6 @@ export class EtcdAdapter {
     const paced = new ThrottledSocket(socket, {
       turn: () => (connection?.isAnonymous === true ? connection.pauseForCalls() : turn()),
       remainingUs: () => (connection?.isAnonymous === true ? 0 : remainingUs(principal ?? address)),
-      onReset: (id) => streams.cancel(id),
       isClosed: (id) => streams.isClosed(id),
     });
     const end = async (): Promise<void> => {

@@ -21,7 +21,7 @@ import { abortCall } from './server.ts';
 
 /**
  * The memory of a call apart from its headers and messages: the stream in Node.js and in nghttp2, and its
- * handler. Measured on Node.js 20: 11 KiB resident for a call that waits for its message, and 20 KiB for a
+ * handler. Measured: 11 KiB resident for a call that waits for its message, and 20 KiB for a
  * stream with a watch.
  */
 export const CALL_OVERHEAD_BYTES = 16 * 1024;

@@ -3,14 +3,10 @@
  * With the raw socket, Node.js would parse all received data of all connections in one event-loop turn, and
  * one MiB can contain 30,000 calls.
  *
- * Three things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
+ * Two things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
  * - The `:authority` header is replaced (replace-authority.ts).
- * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a
- *   connection after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against
- *   clients that start and cancel calls without end. Here such a client gets only its share of time, and its
- *   calls count until they have ended.
- * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.67
- *   and 1.68, which some builds of Node.js 24 have, give up a connection after 1,000 of them.
+ * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.68,
+ *   which early releases of Node.js 26 have, gives up a connection after 1,000 of them.
  *
  * When nghttp2 gives up a connection, it sends GOAWAY with an error and ignores all further data, but Node.js
  * may keep the socket open. Its watches would be silent for ever, so the socket is closed here.
@@ -47,8 +43,6 @@ const PREFACE_BYTES = 24;
 const MAX_FRAME_BYTES = 16 * 1024;
 const DATA_FRAME = 0;
 const HEADERS_FRAME = 1;
-const RESET_FRAME = 3;
-const RESET_PAYLOAD_BYTES = 4;
 const GOAWAY_FRAME = 7;
 const WINDOW_UPDATE_FRAME = 8;
 const CONTINUATION_FRAME = 9;
@@ -64,8 +58,6 @@ interface ThrottledSocketHost {
   readonly turn: () => Promise<void>;
   /** Returns the time that this connection may still use in the current event-loop turn. */
   readonly remainingUs: () => number;
-  /** Called when the client has canceled a stream. The HTTP/2 server may not have seen that stream yet. */
-  readonly onReset: (streamId: number) => void;
   readonly isClosed: (streamId: number) => boolean;
 }
 
@@ -128,7 +120,7 @@ export class ThrottledSocket extends Duplex {
     if (this.readableFlowing !== true) return;
     const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
     const receivedBytes = this.#received.length;
-    const { piece, resets } = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
+    const piece = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
     if (this.#headerBytes > MAX_HEADER_BYTES) return void this.destroy();
     if (this.#received.length === receivedBytes) return void this.#socket.resume();
     if (piece.length === 0) {
@@ -137,8 +129,6 @@ export class ThrottledSocket extends Duplex {
       this.#isReadRequested = false;
       this.push(piece);
     }
-    // Close the streams only now, because the piece may have their last DATA frames.
-    for (const streamId of resets) this.#host.onReset(streamId);
     this.#updateWindow();
   }
 
@@ -158,10 +148,9 @@ export class ThrottledSocket extends Duplex {
   /**
    * Removes the next few frames from the received data, and returns them as the HTTP/2 server is to see them.
    */
-  #takeNextFrames(maxFrames: number): { readonly piece: Buffer; readonly resets: readonly number[] } {
+  #takeNextFrames(maxFrames: number): Buffer {
     const received = this.#received;
     const parts: Buffer[] = [];
-    const resets: number[] = [];
     let unchangedAt = 0;
     let end = this.#restBytes;
     for (let frames = 0; frames < maxFrames && end < PIECE_BYTES; frames += 1) {
@@ -170,13 +159,11 @@ export class ThrottledSocket extends Duplex {
       const payloadBytes = received.readUIntBE(end, 3);
       const streamId = received.readUInt32BE(end + 5) & MAX_UINT31;
       const frameEnd = end + FRAME_HEADER_BYTES + payloadBytes;
-      // The HTTP/2 server closes the connection if a frame has an invalid size.
-      const isReset = type === RESET_FRAME && payloadBytes === RESET_PAYLOAD_BYTES;
       const isLate = type === DATA_FRAME && this.#host.isClosed(streamId);
-      if ((isReset || isLate || type === HEADERS_FRAME) && payloadBytes <= MAX_FRAME_BYTES) {
+      // The HTTP/2 server closes the connection if a frame has an invalid size.
+      if ((isLate || type === HEADERS_FRAME) && payloadBytes <= MAX_FRAME_BYTES) {
         if (frameEnd > received.length) break;
         const frame = received.subarray(end, frameEnd);
-        if (isReset) resets.push(streamId);
         if (isLate) this.#removedBytes += payloadBytes;
         const changed = type === HEADERS_FRAME ? replaceAuthority(frame) : NO_BYTES;
         if (changed !== frame) {
@@ -191,7 +178,7 @@ export class ThrottledSocket extends Duplex {
     this.#restBytes = Math.max(0, end - received.length);
     this.#received = received.subarray(end);
     const rest = received.subarray(unchangedAt, end);
-    return { piece: parts.length === 0 ? rest : Buffer.concat([...parts, rest]), resets };
+    return parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
   }
 
   /**

@@ -22,7 +22,6 @@ async function throttled(remainingUs: () => number): Promise<{
   const paced = new ThrottledSocket(socket, {
     turn: async () => {},
     remainingUs,
-    onReset: () => {},
     isClosed: () => false,
   });
   socket.emit('data', PREFACE);
@@ -69,7 +68,6 @@ test('a response and its status are sent in one write', async () => {
       new ThrottledSocket(socket, {
         turn: async () => {},
         remainingUs: () => 0,
-        onReset: () => {},
         isClosed: () => false,
       }),
     );
