@@ -31,7 +31,6 @@ import {
 } from './header-checks.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
-import { afterResponse, isWebSocketUpgrade, resumeAsPlainHttp } from './non-websocket-upgrade.ts';
 import { OpenHttp2Requests } from './open-http2-requests.ts';
 import { OpenWebSockets } from './open-websockets.ts';
 import { trackPartialMessages } from './partial-messages.ts';
@@ -135,9 +134,9 @@ export class Listener {
       noDelay: true,
       // Node.js would reject such a request itself, and go on parsing the connection.
       requireHostHeader: false,
-      // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for
-      // every protocol; non-websocket-upgrade.ts handles those requests.
-      shouldUpgradeCallback: isWebSocketUpgrade,
+      // Java's HTTP client and `curl --http2` offer another protocol, which a server may ignore (RFC 9110,
+      // section 7.8).
+      shouldUpgradeCallback: ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket',
     };
     const server =
       tls === undefined
@@ -161,11 +160,7 @@ export class Listener {
             },
           );
     server.timeout = this.#limits.responseTimeoutMs;
-    server.on('connection', (socket: Socket) => {
-      // Register only new connections, which have received no data yet. After an upgrade request that is not
-      // for WebSocket, non-websocket-upgrade.ts emits `connection` again for the same socket.
-      if (socket.bytesRead === 0) this.#onConnection(socket);
-    });
+    server.on('connection', (socket: Socket) => this.#onConnection(socket));
     server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
       stopParserAfterLastRequest(socket, () => this.#ending.has(socket) || socket.destroyed);
       this.#chunkGuard.monitorHttpParser(socket);
@@ -341,7 +336,10 @@ export class Listener {
     // would then consider the previous response unfinished, and reject the request as pipelined.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
-      return afterResponse(request.socket, before, () => this.#onRequest(request, response));
+      before.once('close', () => {
+        if (!request.socket.destroyed) this.#onRequest(request, response);
+      });
+      return;
     }
     const rejection =
       checkSingleHost(request.rawHeaders) ??
@@ -434,11 +432,6 @@ export class Listener {
   }
 
   #onUpgradeRequest(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    if (!isWebSocketUpgrade(request)) {
-      return afterResponse(socket, this.#activeResponses.get(socket), () => {
-        resumeAsPlainHttp(this.#server, request, socket, head);
-      });
-    }
     const rejection =
       checkSingleHost(request.rawHeaders) ??
       checkUpgradeHeaders(request.headers, this.#options) ??

@@ -116,7 +116,7 @@ function hookParserCallback(
   const callback: unknown = Reflect.get(parser, slot);
   if (typeof callback !== 'function') return;
   Reflect.set(parser, slot, (...values: readonly unknown[]): unknown => {
-    // Node.js 24 goes on calling a callback that was removed during a read.
+    // Node.js goes on calling a callback that was removed during a read.
     if (Reflect.get(parser, slot) === null) return undefined;
     observe(values[0]);
     return Reflect.apply(callback, parser, values);

@@ -68,12 +68,10 @@ test('an offer of a protocol that does not exist is ignored', async () => {
   );
 });
 
-test('a pipelined request that offers HTTP/2 is served or rejected only after the request before it', async () => {
+test('a pipelined request that offers HTTP/2 is rejected only after the request before it', async () => {
   const first = ['GET /first HTTP/1.1', 'Host: 127.0.0.1', '\r\n'].join('\r\n');
   const second = ['GET /second HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, '\r\n'].join('\r\n');
-  // Node 22 and later read it as any other pipelined request, which is rejected; Node 20 hands over the
-  // connection.
-  expect(await responseTo(first + second)).toMatch(/GET \/first [^]*(?:GET \/second |HTTP\/1\.1 429 )/u);
+  expect(await responseTo(first + second)).toMatch(/GET \/first [^]*HTTP\/1\.1 429 /u);
 });
 
 test('a request that offers HTTP/2 is rejected with 403 if its Host is not allowed', async () => {
