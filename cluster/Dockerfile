@@ -1,7 +1,7 @@
 # One node in a container. In a clone: docker build -f cluster/Dockerfile -t quorate:0.3.0 .
 # The context may also be a built package: package.json, dist, cluster and the production node_modules. The base image
 # then needs only node, and the build no network.
-ARG BASE_IMAGE=node:24-bookworm-slim
+ARG BASE_IMAGE=node:26-bookworm-slim
 FROM ${BASE_IMAGE}
 
 # Memory is taken in huge pages, and kept: a tenth less processor time.

@@ -19,7 +19,7 @@ jobs:
     # The full command is defined as root on Debian. It mounts disks and starts its own Docker Engine, whose data cannot
     # be on the overlay file system of a container. The root of a private cgroup namespace could not delegate memory limits.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
       volumes:
         - /var/lib/quorate-docker
@@ -65,7 +65,7 @@ jobs:
         cluster: [processes, containers]
     # The job `full` explains these settings.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
       volumes:
         - /var/lib/quorate-docker
@@ -83,7 +83,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
       - run: npm ci --ignore-scripts
@@ -94,7 +94,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v7
@@ -108,7 +108,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v7

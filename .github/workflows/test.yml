@@ -15,16 +15,12 @@ concurrency:
 
 jobs:
   debian:
-    name: Node ${{ matrix.node }} on Debian
+    name: Node.js 26 on Debian
     runs-on: ubuntu-latest
     timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24, 26]
     # The tests install Debian's packages. nightly.yml explains the container's settings.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
       volumes:
         - /var/lib/quorate-docker
@@ -38,7 +34,7 @@ jobs:
 
   # The tests have never run on these platforms, so a failure is only a warning, and a release does not wait for them.
   untested:
-    name: Node 24 on ${{ matrix.os }} (untested)
+    name: Node.js 26 on ${{ matrix.os }} (untested)
     if: github.ref_type != 'tag'
     runs-on: ${{ matrix.os }}
     continue-on-error: true
@@ -49,7 +45,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - id: tests
         run: npm ci --ignore-scripts && npm test
         timeout-minutes: 30

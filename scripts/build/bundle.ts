@@ -16,6 +16,12 @@ const { dependencies }: { dependencies: Record<string, string> } = JSON.parse(
   await readFile(path.join(ROOT, 'package.json'), 'utf8'),
 );
 const OUT = 'dist/bin';
+/**
+ * Dependencies stay separate packages, so that users receive their fixes. Development dependencies become
+ * part of the bundle, so that users install nothing for them. So does the one function of @exodus/bytes that
+ * is needed, because importing it loads a dozen files.
+ */
+const EXTERNAL = Object.keys(dependencies).filter((name) => name !== '@exodus/bytes');
 
 const COMMAND_LINE: BuildOptions = {
   outdir: OUT,
@@ -32,39 +38,52 @@ const programs = await bundle({
   outExtension: { '.js': '.mjs' },
   splitting: true,
   chunkNames: '[name]-[hash]',
-  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become
-  // part of the bundle, so that users install nothing for them.
-  external: Object.keys(dependencies),
+  external: EXTERNAL,
   plugins: [loadWithRequire(['@grpc/grpc-js', 'level', 'pino', 'ws'])],
 });
 
-// The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would
-// take a third of their time. It contains what it uses of five dependencies: the CommonJS entry of msgpackr
-// would load a native addon that the SDK does not use, commander and string-width are ES modules, little of
-// valibot is needed, and croner would be one more file to find and load for every command.
-const IN_ENTRY = new Set(['commander', 'croner', 'msgpackr', 'string-width', 'valibot']);
+// The commands that read and write data are one CommonJS file: the loader of ES modules would take a third of
+// their time. It contains what it uses of these dependencies: the CommonJS entry of msgpackr would load a
+// native addon that the SDK does not use, commander and string-width are ES modules, little of valibot is
+// needed, and croner would be one more file to find and load for every command.
+const IN_DATA_COMMANDS = new Set(['commander', 'croner', 'msgpackr', 'string-width', 'valibot']);
+const dataCommands = await bundle({
+  ...COMMAND_LINE,
+  entryPoints: ['dist/cli/main-data.js'],
+  format: 'cjs',
+  external: EXTERNAL.filter((name) => !IN_DATA_COMMANDS.has(name)),
+  define: { 'import.meta.url': 'importMetaUrl' },
+  banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
+});
+
+// The entry loads the data commands with `require`, and the other programs with `import`.
 const entry = await bundle({
   ...COMMAND_LINE,
   entryPoints: { quorate: 'dist/cli/main.js' },
   format: 'cjs',
-  external: Object.keys(dependencies).filter((name) => !IN_ENTRY.has(name)),
-  define: { 'import.meta.url': 'importMetaUrl' },
-  banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
   plugins: [
     {
-      name: 'other programs',
-      setup: (bundler) =>
+      name: 'programs',
+      setup(bundler) {
+        const namespace = 'required';
         bundler.onResolve({ filter: /\/main-(start|all)\.js$/ }, ({ path: file }) => ({
           path: file.replace(/js$/u, 'mjs'),
           external: true,
-        })),
+        }));
+        bundler.onResolve({ filter: /\/main-data\.js$/ }, ({ path: file, kind }) =>
+          kind === 'dynamic-import' ? { path: file, namespace } : { path: file, external: true },
+        );
+        bundler.onLoad({ filter: /./, namespace }, ({ path: file }) => ({ contents: `require('${file}');` }));
+      },
     },
   ],
 });
 
 // Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for
 // running processes.
-const written = new Set([...programs.files, ...entry.files].map((file) => path.basename(file)));
+const written = new Set(
+  [...programs.files, ...dataCommands.files, ...entry.files].map((file) => path.basename(file)),
+);
 for (const name of await readdir(path.join(ROOT, OUT))) {
   if (name !== 'package.json' && !written.has(name)) await rm(path.join(ROOT, OUT, name));
 }
@@ -81,7 +100,7 @@ const page = await bundle({
   bundle: true,
   format: 'iife',
   platform: 'browser',
-  target: 'es2022',
+  target: 'esnext',
   minify: true,
 });
 await mkdir(path.join(ROOT, PAGE_OUT), { recursive: true });
@@ -92,8 +111,8 @@ const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`, `$
 const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
 await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
 
-// Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also
-// built as CommonJS.
+// Node.js can require ES modules, but Jest cannot, as it loads modules itself. So the SDK is also built as
+// CommonJS.
 const COMMONJS: BuildOptions = {
   outdir: 'dist/client',
   outExtension: { '.js': '.cjs' },
@@ -112,7 +131,7 @@ const requiredInBrowsers = await bundle({
   ...COMMONJS,
   entryPoints: { 'index.browser': 'dist/client/index.browser.js' },
   platform: 'browser',
-  target: 'es2022',
+  target: 'esnext',
 });
 
 for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name}`), 'server', 'testing']) {
@@ -128,7 +147,7 @@ for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: tr
   }
 }
 
-const bundles = [programs, entry, page, required, requiredInBrowsers];
+const bundles = [programs, dataCommands, page, required, requiredInBrowsers];
 await writeFile(
   path.join(ROOT, 'dist/licenses.txt'),
   await licensesOf(bundles.flatMap(({ inputs }) => inputs)),

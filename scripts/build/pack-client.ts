@@ -2,7 +2,7 @@
  * Makes the package `quorate-kv-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name
  * of the file.
  *
- * It has the SDK alone, with croner and msgpackr bundled. As a dependency, msgpackr would install a native
+ * It has the SDK alone, with all libraries but ws bundled. As a dependency, msgpackr would install a native
  * module that the SDK does not use. The entry points for Node.js and for browsers share their chunks, so the
  * code is there once for each module format.
  */
@@ -39,7 +39,7 @@ const GUIDES = [
 const PAGES = [...GUIDES.map((name) => `docs/guide/${name}.md`), 'docs/reference/errors.md'];
 const EXAMPLES = ['examples/service/tracing.ts'];
 /** The code is not minified, because Node.js prints the source line and the stack of an uncaught error. */
-const TARGET = 'es2022';
+const TARGET = 'node26';
 
 const destination = path.resolve(process.argv[2] ?? '.');
 const dir = await mkdtemp(path.join(tmpdir(), `${NAME}-`));

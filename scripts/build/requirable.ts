@@ -1,14 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { isAsyncFunction } from 'node:util/types';
 
 /**
  * Jest replaces `require` with a loader that cannot load ES modules, and runs modules in a sandbox with other
  * globals. So the module is loaded by Node's own loader, which `runInThisContext` reaches from every sandbox.
  */
 const REQUIRE_ES_MODULE = `const { createRequire } = require('node:vm').runInThisContext('process').getBuiltinModule('node:module');
-module.exports = createRequire(__filename)(process.versions.pnp === undefined ? './index.js' : './deferred.cjs');
+module.exports = createRequire(__filename)('./index.js');
 `;
 
 /**
@@ -29,20 +28,6 @@ export async function writeRequirable(dir: string, bundled: readonly string[]): 
   await writeFile(path.join(dir, 'index.d.cts'), `${lines.join('\n')}\n`);
   if (bundled.includes(path.join(dir, 'index.cjs'))) return;
   await writeFile(path.join(dir, 'index.cjs'), REQUIRE_ES_MODULE);
-  await writeFile(path.join(dir, 'deferred.cjs'), deferredExportsOf(values));
-}
-
-/**
- * Returns a CommonJS module whose functions wait for the import of `index.js`. On Node.js 20, `require` of an
- * ES module bypasses the loader of Yarn's Plug'n'Play, and so cannot find that module's imports.
- */
-function deferredExportsOf(values: Readonly<Record<string, unknown>>) {
-  const lines = Object.entries(values).map(([name, value]) => {
-    if (name === 'QuorateError') return `exports.${name} = require('../client/index.cjs').${name};`;
-    if (!isAsyncFunction(value)) throw new Error(`the export ${name} must be an async function`);
-    return `exports.${name} = async (...args) => (await loading).${name}(...args);`;
-  });
-  return `const loading = import('./index.js');\n${lines.join('\n')}\n`;
 }
 
 function isClass(value: unknown) {

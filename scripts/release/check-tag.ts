@@ -5,8 +5,7 @@
  * Fails unless this commit was prepared for that repository and tag, and the names on npm are ours. Every
  * published file tells people to install those names. Prints the outputs for the later jobs.
  *
- * The workflow runs this on Node.js 24 without the loader and without node_modules, so neither this file nor
- * its imports may import a package.
+ * The workflow runs this without node_modules, so neither this file nor its imports may import a package.
  */
 import { readFileSync } from 'node:fs';
 

@@ -4,8 +4,7 @@
  * npm accepts each version only once. So that a failed job can be repeated, this skips a package that the
  * registry already has with the same bytes.
  *
- * The workflow runs this on Node.js 24 without the loader and without node_modules, so neither this file nor
- * its imports may import a package.
+ * The workflow runs this without node_modules, so neither this file nor its imports may import a package.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

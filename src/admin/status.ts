@@ -120,7 +120,7 @@ export const statusSchema = fields({
   zone: v.nullable(v.string()),
   /** The Quorate version. */
   version: v.string(),
-  /** The version of Node.js, such as `24.11.0`; null on a simulated host. */
+  /** The version of Node.js, such as `26.1.0`; null on a simulated host. */
   nodejs: v.nullable(v.string()),
   /** The features that depend on Node.js internals and failed their self-test at startup. */
   brokenHooks: v.optional(strings, []),

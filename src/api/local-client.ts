@@ -138,8 +138,6 @@ export class LocalClient implements KvClient, ProtocolAdapter {
    */
   watch(request: MessageFields<'watch'>, listener: (response: LocalWatchMessage) => void): RequestId {
     const id = this.#nextId();
-    // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an
-    // object.
     this.#sendWithListener({ type: 'watch', id, ...request }, (response) => {
       if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed') {
         listener(response);

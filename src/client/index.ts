@@ -10,6 +10,7 @@ import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
 import { isBytes } from '../wire/bytes/is-bytes.ts';
+import { checkNodejsVersion } from '../wire/check-nodejs-version.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import { type ErrorCode, isErrorCode } from '../wire/errors.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
@@ -68,6 +69,7 @@ export function connect(options: ConnectOptions): Promise<Db>;
  * @param options - Credentials, the default timeout, and connection behavior.
  * @throws
  * - `INVALID_ARGUMENT` if an option is invalid, such as a TLS key that does not match its certificate.
+ * - `CONFIG_INVALID` if Node.js is too old.
  * - `UNAVAILABLE` if no node responds within `timeoutMs`.
  * - `UNAUTHENTICATED` if all nodes reject the credentials.
  * - `WRONG_CLUSTER` if the addresses belong to two clusters, or not to the cluster with `clusterId`.
@@ -88,6 +90,8 @@ async function connectInNode(
   second: ConnectOptions | undefined,
   args: IArguments,
 ): Promise<Db> {
+  // Bun and Deno report the version of Node.js that they imitate, which says nothing about their JavaScript.
+  if (!('bun' in process.versions || 'deno' in process.versions)) checkNodejsVersion(process.versions.node);
   checkArgumentCount(args, 2);
   const hasOnlyOptions = second === undefined && isOptions(first);
   const given = hasOnlyOptions ? first : second === undefined ? {} : second;

@@ -1,6 +1,7 @@
 /**
  * Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups.
  */
+import { isNodejsTooOld, MIN_NODEJS_MAJOR } from '../base/nodejs-version.ts';
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
@@ -110,30 +111,29 @@ export function checkBackupDirectory({ responding, unreachable }: HealthCheckInp
 }
 
 /** The last day of security fixes for each major version (https://github.com/nodejs/release). */
-const END_OF_LIFE: Readonly<Record<string, string>> = {
-  20: '2026-04-30',
-  21: '2024-06-01',
-  22: '2027-04-30',
-  23: '2025-06-01',
-  24: '2028-04-30',
-  25: '2026-06-01',
-  26: '2029-04-30',
-};
+const END_OF_LIFE: Readonly<Record<string, string>> = { 26: '2029-04-30' };
 
 /**
- * Finds nodes on a Node.js that gets no more security fixes, each by its own wall-clock time. A version that
- * is not in the table is newer, and counts as supported.
+ * Finds nodes whose Node.js is too old for an upgrade to this version of Quorate, or gets no more security
+ * fixes by their own wall-clock time. A later version that is not in the table counts as supported.
  */
 export function checkNodejsVersion({ responding }: HealthCheckInput): readonly Finding[] {
-  return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
-    const nodes = responding
-      .filter(({ status }) => status.nodejs?.startsWith(`${major}.`) === true)
-      .filter(({ status }) => (status.wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`))
-      .map(({ id }) => id);
-    if (nodes.length === 0) return [];
-    const what = `Node.js ${major} on ${nodes.join(', ')} reached end of life on ${end}: install a current LTS release`;
-    return [{ cause: 'nodejs-outdated', nodes, what, command: null }];
+  const by = groupNodesBy(responding, ({ status: { nodejs, wallClock } }) => {
+    const [major = ''] = nodejs?.split('.') ?? [];
+    if (isNodejsTooOld(major)) {
+      return `Node.js ${major} is too old for this version of Quorate: install Node.js ${MIN_NODEJS_MAJOR} before the upgrade`;
+    }
+    const end = END_OF_LIFE[major];
+    return end !== undefined && (wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`)
+      ? `Node.js ${major} reached end of life on ${end}: install a current LTS release`
+      : undefined;
   });
+  return [...by].map(([problem, nodes]) => ({
+    cause: 'nodejs-outdated',
+    nodes,
+    what: `on ${nodes.join(', ')}, ${problem}`,
+    command: null,
+  }));
 }
 
 export function checkNodejsHooks({ responding }: HealthCheckInput): readonly Finding[] {
@@ -142,7 +142,7 @@ export function checkNodejsHooks({ responding }: HealthCheckInput): readonly Fin
     ([broken, nodes]) => ({
       cause: 'nodejs-unsupported',
       nodes,
-      what: `the Node.js version on ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier LTS release of Node.js`,
+      what: `the Node.js version on ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier release of Node.js ${MIN_NODEJS_MAJOR}`,
       command: null,
     }),
   );

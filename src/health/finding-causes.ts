@@ -319,7 +319,7 @@ const TABLE = {
   },
   'nodejs-outdated': {
     level: 'note',
-    meaning: 'A node runs on an end-of-life Node.js version.',
+    meaning: 'The Node.js version of a node is end-of-life, or too old for this version of Quorate.',
   },
   'backup-overdue': { level: 'note', meaning: 'No backup has been taken recently.' },
   'drill-overdue': { level: 'note', meaning: 'No failover drill has been run recently.' },

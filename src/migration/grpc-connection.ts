@@ -125,7 +125,7 @@ function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client 
   const secure = credentials.createFromSecureContext(createSecureContext({ ca, cert, key }), {
     checkServerIdentity: (_serverName, certificate) => checkServerIdentity(host, certificate),
   });
-  // The library would send an IP address as the server name, which RFC 6066 forbids and Node.js 26 rejects.
+  // The library would send an IP address as the server name, which RFC 6066 forbids and Node.js rejects.
   // The certificate is still checked against the address.
   const serverName = isIP(host) === 0 ? canonicalHost(host) : 'unnamed.invalid';
   return new Client(`dns:${hostname}:${port || 443}`, secure, {

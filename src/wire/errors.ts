@@ -156,7 +156,7 @@ export const ERROR_DESCRIPTIONS = {
   MEMBER_REPLACED: 'The member that used this data directory was replaced; the node requests to rejoin.',
   PROTOCOL_MISMATCH:
     'The protocol versions are incompatible, or an operation requires a higher feature level.',
-  CONFIG_INVALID: 'A setting is unknown, missing or out of range.',
+  CONFIG_INVALID: 'A setting is unknown, missing or out of range, or Node.js is too old.',
   RESOURCE_UNAVAILABLE: 'An address, host name or file required at startup is not available yet.',
   ADDRESS_IN_USE: 'The port is in use by another process.',
   DATA_LOCKED: 'The data directory is locked by another process.',

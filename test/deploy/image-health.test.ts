@@ -18,7 +18,7 @@ test.each([
   expect(await healthOf(env, ['start', '--insecure', ...flags])).toContain('"Status":"healthy"');
 });
 
-test('the health check uses no proxy, which Node.js 24 can take from the environment', async () => {
+test('the health check uses no proxy, which Node.js can take from the environment', async () => {
   const variables = ['NODE_USE_ENV_PROXY=1', 'HTTP_PROXY=http://127.0.0.1:9', 'NO_PROXY=localhost,127.0.0.1'];
   const env = variables.map((variable) => `--env=${variable}`);
   expect(await healthOf(env, ['start', '--insecure', '--standalone'])).toContain('"Status":"healthy"');

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import { MIN_NODEJS_MAJOR } from '../../src/base/nodejs-version.ts';
 import { boundLockEntries, ENTRY_POINTS, loosePins, missingBuilds, record } from './manifest.ts';
 import { readText, textFiles } from './repository.ts';
 
@@ -38,7 +39,7 @@ test('the public surface is exactly the entry points that were decided', () => {
 test('the package says what it needs', () => {
   expect(manifest['type']).toBe('module');
   expect(manifest['license']).toBe('Apache-2.0');
-  expect(record(manifest['engines'])['node']).toBe('>=26');
+  expect(record(manifest['engines'])['node']).toBe(`>=${MIN_NODEJS_MAJOR}`);
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 

@@ -1,16 +1,11 @@
 /**
  * Sets V8 options for `quorate start`. V8's defaults suit programs that are short-lived or always busy.
  *
- * **Compilation.** V8 11 (Node 20) optimizes a function only after it has run for long enough, which takes
- * minutes at 500 puts per second. This file lowers that threshold to a seventh of the default. Half a minute
- * after startup, a node then handles 25 % more puts. Newer V8 versions do not have the flag; their Maglev
- * compiler optimizes early anyway.
- *
- * **Garbage collection.** V8 runs a full collection whenever the heap has grown by a percentage that V8
- * chooses. Each full collection blocks the node for 10 to 40 ms. Under light load the percentage is small,
- * and buffers for network frames and values count as growth. With the defaults, a node was blocked every two
- * seconds at 500 puts per second, and twice per second while it sent its log to a follower. This file instead
- * lets the heap grow by a fixed number of bytes, with a lower and an upper limit on the percentage:
+ * V8 runs a full garbage collection whenever the heap has grown by a percentage that V8 chooses. Each full
+ * collection blocks the node for 10 to 40 ms. Under light load the percentage is small, and buffers for
+ * network frames and values count as growth. With the defaults, a node was blocked every two seconds at 500
+ * puts per second, and twice per second while it sent its log to a follower. This file instead lets the heap
+ * grow by a fixed number of bytes, with a lower and an upper limit on the percentage:
  *
  *   in use    16 MiB   64 MiB   256 MiB   2 GiB
  *   grows by   700 %    200 %      50 %    25 %
@@ -25,11 +20,6 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import vm from 'node:vm';
 
-/**
- * How much bytecode a function executes before V8 optimizes it (`--interrupt-budget`). V8's default is
- * 67,584.
- */
-const INTERRUPT_BUDGET = 10_000;
 const MIN_PERCENT = 25;
 const MAX_PERCENT = 700;
 /**
@@ -47,8 +37,6 @@ const HEAP_BYTES_PER_CALL = 1_500;
  * collections.
  */
 export function tuneV8(growthBytes: number): void {
-  // Set this flag only on V8 11. Other versions do not know it and would print a warning on standard error.
-  if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
   setFlagsFromString('--always-sparkplug');
   // By default, V8 aborts the process after four slow garbage collections with the heap more than 80 % full.
   // Disable that check. The node rejects new writes when the heap is 75 % full

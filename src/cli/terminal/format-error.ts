@@ -1,5 +1,5 @@
 /** Formats errors as readable text or as JSON. */
-import util from 'node:util';
+import { styleText } from 'node:util';
 import type { Logger } from 'pino';
 
 import { QuorateError } from '../../wire/errors.ts';
@@ -124,7 +124,6 @@ export function hasColor(stream: OutputStream, env: Readonly<Record<string, stri
   return stream.isTTY === true && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
 }
 
-export function colorize(color: boolean, style: Parameters<typeof util.styleText>[0], text: string): string {
-  // `styleText` is experimental, so a later Node.js may lack it.
-  return color ? (util.styleText?.(style, text, { validateStream: false }) ?? text) : text;
+export function colorize(color: boolean, style: Parameters<typeof styleText>[0], text: string): string {
+  return color ? styleText(style, text, { validateStream: false }) : text;
 }

@@ -7,7 +7,10 @@
  *   tally     yes                                        whether a transaction fails; when a snapshot is due
  */
 
-/** Estimated processor time in microseconds, for each byte or each time (Node 20, two shared cores). */
+/**
+ * Estimated processor time in microseconds, for each byte or each time. These figures decide which operations
+ * are rejected, also when a log is replayed, so changing one needs a feature level.
+ */
 export const COST_US = {
   /** A key is hashed or converted by a loop in JavaScript. */
   keyByte: 1 / 256,

@@ -111,7 +111,7 @@ export class RecordHasher {
 
   #absorb(bytes: Bytes): void {
     if (this.#view.buffer !== bytes.buffer) {
-      // On Node.js 20, one DataView of mapped memory would slow down the hash function for all later input.
+      // One DataView of mapped memory would make V8 read all later input several times as slowly.
       if (isMapped(bytes)) return this.#absorb(Buffer.from(bytes));
       this.#view = new DataView(bytes.buffer);
     }

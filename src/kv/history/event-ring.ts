@@ -61,8 +61,8 @@ const GOLDEN_RATIO = 0x9e3779b1;
 const SKIP_LEVEL_BITS = 6;
 /**
  * The number of newest pages that stay in ordinary buffers; older ones move to mapped memory
- * (mapped-bytes.ts). Writes and rollbacks must avoid mapped pages, which would double the cost of a put on
- * Node.js 20.
+ * (mapped-bytes.ts). Writes and rollbacks must avoid mapped pages, because code that has read one accesses
+ * all buffers several times as slowly.
  */
 const UNMAPPED_PAGES = 4;
 

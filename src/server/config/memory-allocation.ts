@@ -26,8 +26,8 @@ const MEMORY_PER_VALUE_BYTE = 256;
 /**
  * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB
  * with values up to 64 KiB, and 496 MiB with the default of 1.5 MiB. Measured with 16 writing clients,
- * followed by a restart (test/process/node/small-memory.test.ts). Node.js 24 and 26 need the most: up to
- * 300 MiB with values of 1 MiB.
+ * followed by a restart (test/process/node/small-memory.test.ts). A node needs up to 300 MiB with values of
+ * 1 MiB.
  */
 export function minMemoryFor(maxValueBytes: number): number {
   return MIN_MEMORY_BYTES + MEMORY_PER_VALUE_BYTE * Math.max(0, maxValueBytes - SMALL_VALUE_BYTES);

@@ -108,7 +108,7 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
     // A file may be cut off within a character.
     const text = decoded ?? bytes.toString('latin1');
     const why = messageOf(cause);
-    const message = `${path}${errorLineSuffix(text, why)} is not valid JSON: ${why}`;
+    const message = `${path}${errorLineSuffix(why)} is not valid JSON: ${why}`;
     if (isTruncatedJson(text)) {
       const hint = 'the file is empty or truncated (no closing "}")';
       throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
@@ -129,13 +129,10 @@ function isTruncatedJson(text: string): boolean {
   return text.trim() === '' || text.split('{').length > text.split('}').length;
 }
 
-/**
- * Returns `:LINE` for a JSON syntax error, or '' if the line is unknown. Node 20 reports at most a character
- * offset.
- */
-function errorLineSuffix(text: string, why: string): string {
-  const position = /at position (\d+)/u.exec(why)?.[1];
-  return position === undefined ? '' : `:${text.slice(0, Number(position)).split('\n').length}`;
+/** Returns `:LINE` for a JSON syntax error, or '' if its message names no line. */
+function errorLineSuffix(why: string): string {
+  const line = /\(line (\d+) column \d+\)$/u.exec(why)?.[1];
+  return line === undefined ? '' : `:${line}`;
 }
 
 function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {

@@ -1,6 +1,7 @@
 import { systemClock } from '../../base/system-clock.ts';
 import { recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
+import { checkNodejsVersion } from '../../wire/check-nodejs-version.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
@@ -29,14 +30,15 @@ export interface OpenOptions {
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED
  * or CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's initial members,
- * or if a certificate is wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host name or a file is not
- * usable yet; call it again later. After a rejection nothing is left open.
+ * if a certificate is wrong, or if Node.js is too old. Rejects with RESOURCE_UNAVAILABLE if an address, a host
+ * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
  *
  * If the disk has too little free space, this function resolves and the node waits for space. Errors in the
  * rest of the start are then reported through the node's `failed` promise.
  */
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
+  checkNodejsVersion(process.versions.node);
   const audit = await openAuditLog(settings, options.host ?? systemHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
@@ -66,7 +68,7 @@ async function checkHooks(log: Logger): Promise<readonly string[]> {
     if (broken.length > 0) {
       log.warn(
         { nodejs: process.versions.node, broken: broken.join(', ') },
-        'some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier LTS release of Node.js',
+        'some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier release of Node.js 26',
       );
     }
     return broken;

@@ -89,7 +89,7 @@ export interface EmbeddedNode extends AsyncDisposable {
  *
  * @param options - The node settings. `QUORATE_` environment variables and configuration files are not read.
  * @throws
- * - `CONFIG_INVALID` if an option is unknown, missing or out of range.
+ * - `CONFIG_INVALID` if an option is unknown, missing or out of range, or if Node.js is too old.
  * - `ADDRESS_IN_USE` or `DATA_LOCKED` if a port or the data directory is already in use.
  * - `WRONG_NODE` or `WRONG_CLUSTER` if the data directory belongs to another node or cluster.
  * - `DATA_DIR_UNUSABLE`, `FORMAT_UNSUPPORTED` or `CORRUPT` if the data directory cannot be used.

@@ -4,8 +4,7 @@
  * chain detects two LevelDB faults that checksums miss: a lost write, and an outdated value for a key
  * (docs/internals/storage.md).
  *
- * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core,
- * Node 20:
+ * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core:
  *
  *   bytes    sha256 of all   crc32 of all   sha256 of the header
  *     300          1.1 µs         0.2 µs          1.1 µs
@@ -14,7 +13,7 @@
  *
  * So a block costs one CRC plus a constant 1.1 µs for the hash.
  */
-import crypto from 'node:crypto';
+import { hash } from 'node:crypto';
 
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
@@ -76,8 +75,5 @@ export function readChainPoint(source: Uint8Array, at: number): ChainPoint | nul
 }
 
 export function truncatedSha256(bytes: Uint8Array): Uint8Array {
-  // `hash` is faster, but experimental, so a later Node.js may lack it.
-  const digest =
-    crypto.hash?.('sha256', bytes, 'buffer') ?? crypto.createHash('sha256').update(bytes).digest();
-  return digest.subarray(0, HASH_BYTES);
+  return hash('sha256', bytes, 'buffer').subarray(0, HASH_BYTES);
 }

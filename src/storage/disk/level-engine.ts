@@ -159,10 +159,7 @@ export class LevelEngine implements KeyValueEngine {
     }
   }
 
-  /**
-   * Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node
-   * 20).
-   */
+  /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB. */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
     const range = await this.#narrow({ gte, lte }, limit);
     return (await this.#readWithRetry(() => this.#database.keys(range).all())).slice(0, limit);
@@ -215,7 +212,7 @@ function toEngineRecord([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
 
 /**
  * Writes a synced batch as an array. The chained API would keep its native copy of a batch until the next
- * garbage collection: 45 MiB after 200 batches of 500 kB (Node 20).
+ * garbage collection: 45 MiB after 200 batches of 500 kB.
  */
 function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promise<void> {
   const operations: BatchOperation<Database, Uint8Array, Uint8Array>[] = [];

@@ -234,10 +234,7 @@ function movesWithData(name: string): boolean {
   return name.startsWith('quorate.') || name === LOG_DIRECTORY || name === SNAPSHOT_DIRECTORY;
 }
 
-/**
- * Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below
- * /proc.
- */
+/** Like `mkdir -p`, but one level at a time, because each new directory needs a sync of its parent. */
 async function ensureDirectoryDurably(dir: string): Promise<void> {
   try {
     await mkdir(dir, PRIVATE_DIRECTORY_MODE);

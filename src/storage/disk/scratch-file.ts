@@ -7,7 +7,7 @@
  *   pages of 4 KiB       the unit of reading and checking; their CRC-32s stay in memory
  *
  * Reading a value of 256 B reads one page, which takes about 7 µs from the system's page cache; reading the
- * whole slot would take 37 µs (Node 20). The pages that were read last stay cached, which speeds up reads of
+ * whole slot would take 37 µs. The pages that were read last stay cached, which speeds up reads of
  * adjacent values. All other caching is left to the operating system.
  *
  * Node.js cannot punch holes into a file. So `shrink` moves the last slots into free ones, and truncates the

@@ -21,7 +21,7 @@ import { NODE_UID } from './node-command.ts';
 /** Without a registry in the name, TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX would redirect it to the mirror. */
 const REPOSITORY = 'localhost/quorate-test';
 /** The base of cluster/Dockerfile. */
-const OFFICIAL_TAG = '24-bookworm-slim';
+const OFFICIAL_TAG = '26-bookworm-slim';
 /**
  * A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate.
  */

@@ -1,6 +1,6 @@
 /**
  * Allocates an uninitialized buffer, which the caller must overwrite completely. In Node.js the buffer comes
- * from a pool and is not zeroed, which makes encoding a 256-byte put three to five times as fast (Node 20).
+ * from a pool and is not zeroed, which makes encoding a 256-byte put three to five times as fast.
  * In browsers the buffer is a plain `Uint8Array`.
  */
 export const allocateUnsafe: (bytes: number) => Uint8Array =

@@ -1,7 +1,6 @@
 /**
- * Node.js cuts small buffers from shared blocks of `Buffer.poolSize` (64 KiB in Node.js 24, 8 KiB before),
- * and each keeps its whole block in memory. So bytes that wait in a queue or a cache, which counts their
- * length, must not come from there.
+ * Node.js cuts small buffers from shared blocks of `Buffer.poolSize`, and each keeps its whole block in
+ * memory. So bytes that wait in a queue or a cache, which counts their length, must not come from there.
  */
 
 /**

@@ -40,18 +40,20 @@ async function scriptsOf(...args: readonly string[]): Promise<{ code: number | n
   }
 }
 
-test('get loads one file of Quorate, commander and ws', async () => {
+test('get loads only the entry, the bundle of the data commands, and ws', async () => {
   const { code, urls } = await scriptsOf('get', 'absent');
   const files = urls.filter((url) => url.startsWith('file:'));
   const names = files.map((url) => /node_modules\/([^/]+)/u.exec(url)?.[1] ?? path.basename(url));
   expect(code).toBe(3);
-  expect(new Set(names)).toEqual(new Set(['quorate.js', 'commander', 'ws']));
+  expect(new Set(names)).toEqual(new Set(['quorate.js', 'main-data.js', 'ws']));
   expect(urls.filter((url) => url.includes(SCANNER) || url.includes('undici'))).toEqual([]);
 });
 
-test('that file contains no code of a node or of the other commands', async () => {
+test('that bundle contains no code of a node or of the other commands', async () => {
   // The bundler puts a comment with its path before the code of each file.
-  const sources = (await readFile(MAIN, 'utf8')).split('\n').filter((line) => line.startsWith('// dist/'));
+  const sources = (await readFile(path.join(MAIN, '../main-data.js'), 'utf8'))
+    .split('\n')
+    .filter((line) => line.startsWith('// dist/'));
   const dirs = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
     /^(?:admin|base|cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;

@@ -60,10 +60,7 @@ async function place(): Promise<Place> {
   return { dir, data, client, args: [...args, '--client', client] };
 }
 
-/**
- * Returns the status of a put, or 0 if the connection fails. In Node.js 20, the first `fetch` of a process
- * may never end if the server closes its connection at once.
- */
+/** Returns the status of a put on a new connection, or 0 if that connection fails. */
 async function put(client: string): Promise<number> {
   const sent = request(`http://${client}/v1/kv/a`, { method: 'PUT', agent: false }).on('error', () => {});
   return await once(sent.end('b'), 'response').then(

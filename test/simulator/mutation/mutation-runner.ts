@@ -44,10 +44,8 @@ const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
  */
 const MAX_PROPERTY_SEEDS = 20;
 const MINUTES = 0.5;
-/** Most runs end before V8's best compiler has paid off. Node.js 24 has a cheaper one, Maglev. */
-const BRIEF_RUN = [
-  Number.parseInt(process.versions.node, 10) >= 24 ? '--no-turbofan' : '--no-turbo-inlining',
-];
+/** Most runs end before V8's best compiler has paid off. Maglev is cheaper. */
+const BRIEF_RUN = ['--no-turbofan'];
 /** A mutant can cause an endless loop, which the timeout of a test cannot interrupt. */
 const MAX_TEST_FILE_MS = 300_000;
 const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');

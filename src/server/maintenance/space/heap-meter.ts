@@ -46,10 +46,7 @@ export class V8HeapMeter implements HeapMeter {
     const kinds = list.getEntries().map(gcKindOf);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#onMajorGc();
   });
-  /**
-   * On Node.js 24, a quiet node may run for long without a full collection. Until then, the size at the start
-   * counts.
-   */
+  /** A quiet node may run for long without a full collection. Until then, the size at the start counts. */
   #survived: FullGcStats = { bytes: this.usedBytes(), collections: 0 };
   #isGcRequested = false;
 
@@ -91,7 +88,7 @@ export class V8HeapMeter implements HeapMeter {
 
 /**
  * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
- * together, and the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is
+ * together, and the young generation is up to four times `YOUNG_BYTES`. That error is
  * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. V8 uses the last one,
  * but here the smallest counts. So `NODE_OPTIONS` can still lower the limit of a node in the image or the unit.
  */

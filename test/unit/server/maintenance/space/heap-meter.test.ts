@@ -5,8 +5,8 @@ import { oldGenerationBytes } from '../../../../../src/server/maintenance/space/
 const MIB = 1_024 * 1_024;
 
 test.for([
-  ['Node.js 20', 304, '--max-old-space-size=256', 256],
-  ['Node.js 24, whose young generation is larger', 448, '--max-old-space-size=256', 256],
+  ['a small young generation', 304, '--max-old-space-size=256', 256],
+  ['a large young generation', 448, '--max-old-space-size=256', 256],
   [
     'two flags, of which the smaller counts',
     65_584,

@@ -1,0 +1,56 @@
+/** A module that is loaded first makes Node.js report an older version. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempDisposableSync, readdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { transform } from 'esbuild';
+import { expect, test } from 'vitest';
+
+import { ROOT, readText } from '../../tidy/repository.ts';
+import { MAIN } from './cli-process.ts';
+
+const AS_VERSION_25 = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '25.9.0' })`;
+const MESSAGE = 'Quorate requires Node.js 26 or later, but this is Node.js 25.9.0';
+
+/** Runs Node.js in an empty directory, and returns its result with the files that it has created. */
+function runOnOldNodejs(...args: readonly string[]) {
+  using dir = mkdtempDisposableSync(path.join(tmpdir(), 'quorate-old-nodejs-'));
+  const options = { cwd: dir.path, encoding: 'utf8', timeout: 20_000 } as const;
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--import', AS_VERSION_25, ...args],
+    options,
+  );
+  return { status, stdout, stderr, files: readdirSync(dir.path) };
+}
+
+test.each(['start --standalone --data data', 'get a', '--version'])(
+  'on an older Node.js, quorate %s fails with one line and creates no file',
+  (line) => {
+    expect(runOnOldNodejs(MAIN, ...line.split(' '))).toEqual({
+      status: 1,
+      stdout: '',
+      stderr: `error: ${MESSAGE} (${process.execPath})\n`,
+      files: [],
+    });
+  },
+);
+
+test('the file with that check has no syntax that Node.js 18 lacks', async () => {
+  const source = readText(path.relative(ROOT, MAIN));
+  const [asItIs, forVersion18] = await Promise.all(
+    ['esnext', 'node18'].map(async (target) => await transform(source, { target })),
+  );
+  expect(forVersion18?.code).toBe(asItIs?.code);
+});
+
+test.each([
+  ['client', "connect('quorate://127.0.0.1:1')"],
+  ['server', "startNode({ id: 'n1', data: 'data', port: 0 })"],
+])('on an older Node.js, the %s rejects %s and creates no file', (entry, call) => {
+  const program = `require('${ROOT}/dist/${entry}/index.js').${call}.catch((error) => console.log(error.code, error.message))`;
+  expect(runOnOldNodejs('--eval', program)).toMatchObject({
+    stdout: `CONFIG_INVALID ${MESSAGE}\n`,
+    files: [],
+  });
+});
