@@ -6,7 +6,6 @@ import { type ChannelOptions, Client, type ClientReadableStream, credentials, Me
 import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { MessageType, PartialMessage } from '../etcd/protobuf/message.ts';
 import { canonicalHost } from '../wire/names/networks.ts';
-import { isError } from '../wire/thrown.ts';
 
 type Pem = string | Uint8Array | undefined;
 
@@ -139,7 +138,7 @@ function createClient({ protocol, hostname, port }: URL, tls: TlsFiles): Client 
  * endpoint here.
  */
 function toEtcdError(error: unknown): unknown {
-  if (!isError(error) || !('code' in error) || !('details' in error)) return error;
+  if (!Error.isError(error) || !('code' in error) || !('details' in error)) return error;
   const code = Object.values(GRPC).find((each) => each === error.code);
   const message = String(error.details).replace(/\s*\.? Resolution note: $/u, '');
   return new EtcdError(code === undefined || code === GRPC.INTERNAL ? GRPC.UNAVAILABLE : code, message);

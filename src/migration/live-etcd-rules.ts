@@ -9,7 +9,6 @@ import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import { AuthStatusResponse, RolesResponse, UserListResponse } from '../etcd/schema/auth.ts';
 import { EmptyMessage, SnapshotResponse } from '../etcd/schema/cluster.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { isError } from '../wire/thrown.ts';
 import { BoltFile } from './bolt-file.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import { type EtcdRules, NO_ETCD_RULES, SKIP_USERS_HINT } from './etcd-rules.ts';
@@ -95,7 +94,7 @@ export class LiveEtcdRules {
       }
       return new EtcdSnapshot(new BoltFile(file.fd, 'the downloaded snapshot')).rules;
     } catch (cause) {
-      if (cause instanceof EtcdError || !isError(cause)) throw cause;
+      if (cause instanceof EtcdError || !Error.isError(cause)) throw cause;
       const hint = `TMPDIR must have enough space for a snapshot; ${SKIP_USERS_HINT}`;
       const message = `failed to read etcd users: ${cause.message}`;
       throw new QuorateError('IMPORT_REJECTED', message, { cause, details: { hint } });

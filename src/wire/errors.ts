@@ -1,4 +1,4 @@
-import { isError, messageOf } from './thrown.ts';
+import { isErrorLike, messageOf } from './thrown.ts';
 
 /** Whether a failed write took effect. `unknown` means that it may have taken effect, or still may. */
 export type Outcome = 'applied' | 'not-applied' | 'unknown';
@@ -289,7 +289,7 @@ export class QuorateError extends Error {
    * @param value - Any caught value.
    */
   static is(value: unknown): value is QuorateError {
-    return isError(value) && MARK in value;
+    return isErrorLike(value) && MARK in value;
   }
 
   /**

@@ -3,19 +3,20 @@
  * sandbox, that includes every error of Node.js itself.
  */
 
-/** Whether `value` is an error, from any realm. */
-export function isError(value: unknown): value is Error {
-  if (value instanceof Error) return true;
-  const tag = Object.prototype.toString.call(value);
-  return tag === '[object Error]' || tag === '[object DOMException]';
+/**
+ * Whether `value` is an error, also if an application or a browser made it. `Error.isError` alone is false for
+ * errors that only inherit from `Error.prototype`, and for a DOMException in Safari, Bun and jsdom.
+ */
+export function isErrorLike(value: unknown): value is Error {
+  return Error.isError(value) || value instanceof Error;
 }
 
 /** Returns the message of an error, and any other thrown value as text. */
 export function messageOf(thrown: unknown): string {
-  return isError(thrown) ? thrown.message : String(thrown);
+  return isErrorLike(thrown) ? thrown.message : String(thrown);
 }
 
 /** Returns the operating system's name of an error, such as ENOENT. */
 export function errorCodeOf(error: unknown): string | undefined {
-  return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+  return isErrorLike(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }

@@ -37,5 +37,11 @@ export function editedSources(edits: readonly Edit[]): ReadonlyMap<string, strin
 }
 
 function patternOf(find: string): RegExp {
-  return new RegExp(find.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&').replaceAll(/\s+/gu, '\\s+'), 'u');
+  return new RegExp(
+    find
+      .split(/\s+/u)
+      .map((word) => RegExp.escape(word))
+      .join('\\s+'),
+    'u',
+  );
 }

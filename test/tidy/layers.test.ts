@@ -60,7 +60,7 @@ test.for([
   ['src/raft', `import type { B } from '../wire/b.ts';`, 'may use only base'],
   ['src/raft', `import {\n// don't\nb } from "node:crypto";`, 'no package'],
   ['src/raft', `import { b } from '../base/wait.ts';`, 'restricted'],
-  ['src/kv', `import { b } from '../base/deferred.ts';`, 'restricted'],
+  ['src/kv', `import { b } from '../base/wait.ts';`, 'restricted'],
   ['src/kv', 'import(`level`);', 'no package'],
   ['src/kv', `type B = import('../wire/b.ts').B;`, 'may use only'],
   ['src/base', `export * from './system-clock.ts';`, 'restricted'],

@@ -16,7 +16,7 @@ export interface Layer {
 /**
  * The files of `base` that use promises, and those that use the clock or the disk. Pure code gets neither.
  */
-const ASYNC = 'base/deferred.ts base/wait.ts';
+const ASYNC = 'base/wait.ts';
 const HOST = `${ASYNC} base/system-clock.ts base/open-file.ts`;
 
 /** The files that a layer may import only if its row names them. */

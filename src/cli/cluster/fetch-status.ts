@@ -69,7 +69,7 @@ function describeError(error: QuorateError): string {
         ? 'response is not valid JSON'
         : 'not a Quorate node, or an incompatible version';
     case 'unreachable':
-      if (!(cause instanceof Error)) return String(cause);
+      if (!Error.isError(cause)) return String(cause);
       return 'code' in cause && typeof cause.code === 'string' ? cause.code : cause.message;
   }
 }

@@ -87,7 +87,7 @@ function trySignal(to: number, signal: NodeJS.Signals | 0): boolean {
     return process.kill(to, signal);
   } catch (error) {
     // The process belongs to another user, as with sudo. It exists, but this process may not send it signals.
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+    return Error.isError(error) && 'code' in error && error.code === 'EPERM';
   }
 }
 

@@ -31,6 +31,6 @@ export class FailureReporter {
  * stack trace.
  */
 export function toJobError(error: unknown): QuorateError {
-  const isOfSystem = error instanceof Error && 'syscall' in error;
+  const isOfSystem = Error.isError(error) && 'syscall' in error;
   return isOfSystem ? new QuorateError('IO_FAILED', error.message, { cause: error }) : toQuorateError(error);
 }

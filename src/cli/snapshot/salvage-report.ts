@@ -1,7 +1,6 @@
 /** Tells the operator what could not be salvaged from a data directory. */
 import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
 import { withHint } from '../terminal/format-error.ts';
 
 export function describeDataLoss({ ignoredCorruption, losses }: SalvagedState): string[] {
@@ -24,7 +23,7 @@ export function requireNoDataLoss(salvaged: SalvagedState, consent: string): voi
 export function toSalvageError(dataDir: string, error: unknown): unknown {
   const hint =
     'check the disk (space, permissions, health) and rerun the command. If a file stays unreadable, use a copy made with ddrescue';
-  if (isError(error) && 'syscall' in error) {
+  if (Error.isError(error) && 'syscall' in error) {
     return errorWithHint('IO_FAILED', `${dataDir}: ${error.message}`, hint, { cause: error });
   }
   if (!QuorateError.is(error)) return error;

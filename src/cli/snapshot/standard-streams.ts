@@ -78,7 +78,7 @@ export class SnapshotOutput {
       interrupt.addEventListener('abort', giveUp);
       this.#io.stdout.write(piece, (error) => {
         interrupt.removeEventListener('abort', giveUp);
-        if (error instanceof Error) reject(error);
+        if (Error.isError(error)) reject(error);
         else resolve();
       });
     });

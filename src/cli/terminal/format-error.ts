@@ -56,7 +56,7 @@ function defaultHintOf({ code, message }: QuorateError): string | undefined {
 /** Returns a hint if this client rejected the server's certificate, which no login can fix. */
 function serverCertificateHint({ code, cause }: QuorateError): string | undefined {
   if (QuorateError.is(cause)) return serverCertificateHint(cause);
-  if (code !== 'UNAUTHENTICATED' || !(cause instanceof Error) || !('code' in cause)) return undefined;
+  if (code !== 'UNAUTHENTICATED' || !Error.isError(cause) || !('code' in cause)) return undefined;
   if (cause.code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return 'set --endpoints to a name that the TLS certificate lists, or reissue the node certificates with quorate certs --names NAME';
   }
@@ -116,7 +116,7 @@ export function withHint(
 /** Converts anything that was thrown into a QuorateError. */
 export function toQuorateError(thrown: unknown): QuorateError {
   if (QuorateError.is(thrown)) return thrown;
-  const message = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
+  const message = Error.isError(thrown) ? (thrown.stack ?? thrown.message) : String(thrown);
   return new QuorateError('INTERNAL', message, { cause: thrown });
 }
 

@@ -1,4 +1,3 @@
-import { Deferred } from '../../base/deferred.ts';
 import { EXIT } from './exit-codes.ts';
 import { isRunByNpm, unwatchNpmParent } from './npm-parent.ts';
 
@@ -39,7 +38,7 @@ export class StopSignals implements Disposable {
     return this.#received.promise;
   }
 
-  readonly #received = new Deferred<NodeJS.Signals>();
+  readonly #received = Promise.withResolvers<NodeJS.Signals>();
   readonly #onForcedExit: () => void;
   readonly #listener: (signal: NodeJS.Signals) => void;
   readonly #onStdoutClosed = (): void => this.#received.resolve('SIGPIPE');

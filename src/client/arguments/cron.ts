@@ -2,7 +2,7 @@
 import { Cron } from 'croner';
 
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { checkNoUnknownFields, describeValue } from './checked-options.ts';
 
 /** The times at which a schedule adds a job. */
@@ -65,7 +65,7 @@ export function nextOccurrenceMs({ cron, timezone }: CheckedCronSpec, afterMs: n
   try {
     next = new Cron(cron, { ...CRONER_OPTIONS, timezone }).nextRun(new Date(afterMs));
   } catch (error) {
-    const message = isError(error) ? error.message.replace(/^Cron\w+: /u, '') : String(error);
+    const message = messageOf(error).replace(/^Cron\w+: /u, '');
     // croner's own text would offer a seventh field.
     const reason = message.includes(' parts') ? 'it must have 5 or 6 fields' : message;
     throw invalidArgumentError(`invalid cron pattern "${cron}": ${reason}`, PATTERN_HINT);

@@ -1,6 +1,6 @@
 /** Classifies an application's values. The checks also work for values from other JavaScript realms. */
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
+import { isErrorLike } from '../../wire/thrown.ts';
 import { compareKeys } from './keys.ts';
 
 /** Returns the name of the built-in class, such as `Date`. */
@@ -149,7 +149,7 @@ function isBuiltIn(value: object): boolean {
   if (!(Symbol.toStringTag in value)) return tagOf(value) !== 'Object';
   const tag = Object.getOwnPropertyDescriptor(value, Symbol.toStringTag);
   if (tag?.writable === false && tag.configurable) return true;
-  return isError(value) || ArrayBuffer.isView(value) || isBuiltIn(Object.getPrototypeOf(value) ?? {});
+  return isErrorLike(value) || ArrayBuffer.isView(value) || isBuiltIn(Object.getPrototypeOf(value) ?? {});
 }
 
 function describe(value: unknown): string {

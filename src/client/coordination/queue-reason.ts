@@ -1,7 +1,7 @@
 /** Turns what a handler has thrown into the texts that are stored with its job, or into a warning. */
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import { isError } from '../../wire/thrown.ts';
+import { isErrorLike } from '../../wire/thrown.ts';
 import { describeValue } from '../arguments/checked-options.ts';
 
 /** The inner errors of an AggregateError, and the causes, that a failure names. */
@@ -12,13 +12,13 @@ export function toJobFailure(thrown: unknown): JobFailure {
   const failure: { error: string; cause?: string; stack?: string } = { error: 'an object' };
   try {
     failure.error = cut(describe(thrown), MAX_TEXT_LENGTHS.error);
-    if (!isError(thrown)) return failure;
+    if (!isErrorLike(thrown)) return failure;
     if (typeof thrown.stack === 'string') failure.stack = cut(thrown.stack, MAX_TEXT_LENGTHS.stack);
     const causes: string[] = [];
     for (let { cause } = thrown; cause !== undefined && causes.length < MAX_INNER_ERRORS;) {
       causes.push(describe(cause));
       failure.cause = cut(causes.join(': '), MAX_TEXT_LENGTHS.cause);
-      cause = isError(cause) ? cause.cause : undefined;
+      cause = isErrorLike(cause) ? cause.cause : undefined;
     }
   } catch {
     // A getter has thrown, or an object is circular. The failure has the parts that were readable.
@@ -58,7 +58,7 @@ function describe(thrown: unknown): string {
     (part) => part !== '',
   );
   if (parts.length > 0) return parts.join(': ');
-  if (isError(thrown)) return describe(thrown.name);
+  if (isErrorLike(thrown)) return describe(thrown.name);
   const json = JSON.stringify(thrown, (_, value: unknown) =>
     typeof value === 'bigint' ? String(value) : value,
   );

@@ -237,14 +237,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     const { ttlMs, label, signal } = options;
     const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
     let job: Job<Out> | undefined;
-    let onTaken: () => void;
-    const taken = new Promise<void>((resolve) => (onTaken = resolve));
+    const taken = Promise.withResolvers<void>();
     // This worker stops at its first job, and lives until that has finished.
     const handle = (first: Job<Out>, claim: JobClaim<Out>): Promise<unknown> => {
       job = first;
       this.#lastTakeWasSuspect = claim.job.state.runsAlone === true;
       worker.stop();
-      onTaken();
+      taken.resolve();
       return claim.settled;
     };
     const worker: QueueWorker<Out> = new QueueWorker(this.#workerDeps, handle, {
@@ -254,7 +253,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       onError: throwLeaseLimit,
     });
     const running = worker.run({ prefersRegular: this.#lastTakeWasSuspect });
-    const outcome = Promise.race([taken, Promise.allSettled([running])]);
+    const outcome = Promise.race([taken.promise, Promise.allSettled([running])]);
     try {
       while (!worker.isStopping) await this.#calls.waitAtMost(outcome, deadline.limits());
       if (job !== undefined) return job;

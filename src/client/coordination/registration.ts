@@ -151,13 +151,12 @@ async function untilOverdueOrEnded(
   lease: Lease,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const undo: (() => void)[] = [];
+  using undo = new DisposableStack();
   await new Promise<void>((resolve) => {
     lease.onOverdue = resolve;
     for (const end of [signal, lease.lost]) {
       if (end?.aborted === true) resolve();
-      else undo.push(driver.onAbort(end, () => resolve()));
+      else undo.defer(driver.onAbort(end, () => resolve()));
     }
   });
-  for (const each of undo) each();
 }

@@ -2,7 +2,7 @@
  * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so
  * without this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
-import { isError } from '../../wire/thrown.ts';
+import { isErrorLike } from '../../wire/thrown.ts';
 import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 
 interface BufferClass {
@@ -29,7 +29,8 @@ export function extensionFields(value: unknown): object | undefined {
   if (value === undefined || typeof value === 'number' || typeof value === 'bigint') return [];
   if (isA(value, 'Set')) return [...value];
   if (isA(value, 'RegExp')) return { source: value.source };
-  if (isError(value)) return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
+  if (isErrorLike(value))
+    return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
   return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
 }
 
@@ -53,7 +54,7 @@ export function toCurrentRealm(value: unknown): unknown {
   if (Array.isArray(value)) return convertAll(value);
   if (isA(value, 'RegExp')) return new RegExp(value.source, value.flags);
   if (isA(value, 'ArrayBuffer')) return new Uint8Array(value).slice().buffer;
-  return isError(value) ? convertError(value) : convertFields(value);
+  return isErrorLike(value) ? convertError(value) : convertFields(value);
 }
 
 function convertFields(value: object): object {

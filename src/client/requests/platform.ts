@@ -3,7 +3,7 @@
  * them for Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import { isError, messageOf } from '../../wire/thrown.ts';
+import { isErrorLike, messageOf } from '../../wire/thrown.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
@@ -204,7 +204,7 @@ function open(
   } catch (error) {
     // The client keeps trying, because certificates can be invalid for a moment while they are renewed.
     const reason = `cannot open a WebSocket: ${messageOf(error)}`;
-    platform.schedule(0, () => events.closed(reason, 'UNAVAILABLE', isError(error) ? error : undefined));
+    platform.schedule(0, () => events.closed(reason, 'UNAVAILABLE', isErrorLike(error) ? error : undefined));
     return { send: ignore, close: ignore };
   }
 }

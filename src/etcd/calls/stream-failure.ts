@@ -2,19 +2,16 @@
  * An error shared by the concurrent tasks of one streaming call. Any task can set it to fail the whole call.
  */
 export class StreamFailure {
+  readonly #failure = Promise.withResolvers<never>();
   /** Rejects with the first error that is passed to `fail`. Never resolves. */
-  readonly promise: Promise<never>;
-  #reject: ((error: unknown) => void) | null = null;
+  readonly promise = this.#failure.promise;
 
   constructor() {
-    this.promise = new Promise((_, reject) => {
-      this.#reject = reject;
-    });
     // Avoid an unhandled rejection: the promise may reject before anything awaits it.
     this.promise.catch(() => {});
   }
 
   fail(error: unknown): void {
-    this.#reject?.(error);
+    this.#failure.reject(error);
   }
 }

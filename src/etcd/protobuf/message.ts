@@ -7,7 +7,6 @@
  */
 
 import { MAX_TXN_ITEMS } from '../../wire/operations/txn-decode-budget.ts';
-import { isError } from '../../wire/thrown.ts';
 import type { DecodeLimits, FieldCodec, Json } from './types.ts';
 import {
   MAX_DEPTH,
@@ -122,7 +121,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
       const items = Number.isFinite(maxFields) ? MAX_TXN_ITEMS : maxFields;
       return this.#readFields(newReader(data), { fields: maxFields, items, depth: MAX_DEPTH });
     } catch (error) {
-      if (error instanceof TooManyFields || !isError(error)) throw error;
+      if (error instanceof TooManyFields || !Error.isError(error)) throw error;
       throw new MalformedMessage(error.message);
     }
   }

@@ -7,7 +7,6 @@ import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { Millis } from '../../base/clock.ts';
-import { Deferred } from '../../base/deferred.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessPermission } from '../../kv/access/required-permissions.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
@@ -138,7 +137,7 @@ export class NodeAdmin {
   readonly drills: Drills;
   readonly backupJobs = new BackupJobs();
   readonly node: NodeAdminDeps;
-  readonly #transfers = new Set<Deferred<TransferOutcome>>();
+  readonly #transfers = new Set<PromiseWithResolvers<TransferOutcome>>();
   /**
    * Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be
    * rejected.
@@ -339,7 +338,7 @@ export class NodeAdmin {
    */
   async transfer(to: string | null): Promise<TransferOutcome> {
     const runtime = this.#requireServingRuntime();
-    const outcome = new Deferred<TransferOutcome>();
+    const outcome = Promise.withResolvers<TransferOutcome>();
     this.#transfers.add(outcome);
     runtime.post({ type: 'transfer', to, respond: (result) => outcome.resolve(result) });
     try {

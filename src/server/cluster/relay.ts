@@ -5,7 +5,6 @@
  * missing.
  */
 
-import { Deferred } from '../../base/deferred.ts';
 import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -37,7 +36,7 @@ export interface RelayDeps {
 interface OpenRequest {
   readonly peer: MemberId;
   readonly principal: Principal;
-  readonly result: Deferred<AdminResult>;
+  readonly result: PromiseWithResolvers<AdminResult>;
 }
 
 export class Relay {
@@ -68,7 +67,7 @@ export class Relay {
       throw new QuorateError('OVERLOADED', `${open.length} requests to ${name} are pending; try again later`);
     }
     const request = this.#node.newRequestId();
-    const result = new Deferred<AdminResult>();
+    const result = Promise.withResolvers<AdminResult>();
     this.#open.set(request, { peer, principal, result });
     const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
       result.resolve(errorToFailure(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),

@@ -6,7 +6,6 @@
 import type { ClientUsage } from '../../admin/activity.ts';
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
-import { Deferred } from '../../base/deferred.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -435,7 +434,7 @@ export class NodeRuntime implements ActiveRuntime {
    * Starts a write to the log. Once it is synced, a `persisted` event tells the Raft core that it is durable.
    */
   #persist(write: LogWrite): void {
-    const written = new Deferred<void>();
+    const written = Promise.withResolvers<void>();
     this.#writing = written.promise;
     this.#commitHint = write.commitHint;
     const begunAt = this.#clock.now();

@@ -12,7 +12,6 @@
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { AWAITS_INIT, type OpenConnection } from '../../api/connection.ts';
-import { Deferred } from '../../base/deferred.ts';
 import type { SenderIdentity } from '../../kv/contract/principal.ts';
 import { logIdOf, type NodeRun } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -76,9 +75,9 @@ export class RunningNode {
   readonly #log: Logger;
   readonly #host: NodeHost;
   readonly #started: StartTime;
-  readonly #ready = new Deferred<void>();
-  readonly #failed = new Deferred<QuorateError>();
-  readonly #stopped = new Deferred<void>();
+  readonly #ready = Promise.withResolvers<void>();
+  readonly #failed = Promise.withResolvers<QuorateError>();
+  readonly #stopped = Promise.withResolvers<void>();
   readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
   readonly #access: NodeAccess;
@@ -593,7 +592,7 @@ export class RunningNode {
   /** Closes everything immediately, without a leadership transfer. Open requests fail. */
   close(): Promise<void> {
     if (this.#state.type === 'closing') return this.#state.done;
-    const closed = new Deferred<void>();
+    const closed = Promise.withResolvers<void>();
     this.#transition({ type: 'close', done: closed.promise });
     this.#closeParts().then(
       () => closed.resolve(),

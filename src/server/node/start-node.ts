@@ -2,7 +2,6 @@
 import { inspect } from 'node:util';
 
 import type { NodeStatus } from '../../admin/status.ts';
-import { Deferred } from '../../base/deferred.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -156,7 +155,7 @@ function checkInitOptions(options: InitOptions): InitOptions {
 function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls }: NodeSettings): EmbeddedNode {
   const address = formatEndpoint(clientAdvertise);
   let stopping: Promise<void> | null = null;
-  const ready = new Deferred<void>();
+  const ready = Promise.withResolvers<void>();
   node.ready.then(
     () => ready.resolve(),
     (error: unknown) => ready.reject(error),

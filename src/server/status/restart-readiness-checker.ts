@@ -5,7 +5,6 @@
 
 import type { StartProblem } from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';
-import { Deferred } from '../../base/deferred.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 
@@ -20,7 +19,7 @@ export class RestartReadinessChecker {
   readonly #clock: HostClock;
   readonly #find: () => Promise<Problems>;
   /** The open requests, each with the time of its arrival. */
-  readonly #waiting = new Map<Deferred<Problems>, Millis>();
+  readonly #waiting = new Map<PromiseWithResolvers<Problems>, Millis>();
   #last: { readonly begunAt: Millis; readonly problems: Problems } = { begunAt: -Infinity, problems: [] };
   #isRunning = false;
 
@@ -45,7 +44,7 @@ export class RestartReadinessChecker {
   /** Resolves with the problems as they are now. Rejects with TIMEOUT. */
   async check(timeoutMs: Millis): Promise<Problems> {
     if (this.#ageMs <= FRESH_MS) return this.#last.problems;
-    const result = new Deferred<Problems>();
+    const result = Promise.withResolvers<Problems>();
     this.#waiting.set(result, this.#clock.now());
     const cancel = this.#clock.schedule(timeoutMs, () => {
       this.#waiting.delete(result);

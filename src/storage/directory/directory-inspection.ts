@@ -14,7 +14,7 @@
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf, isError } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
@@ -178,7 +178,7 @@ const IO_ERROR_CODES: ReadonlySet<string | undefined> = new Set([
  * unchanged.
  */
 export function wrapIfDiskFailure(dir: string, error: unknown): unknown {
-  if (!isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
+  if (!Error.isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
   return ioError(`${dir} could not be read or written`, error);
 }
 

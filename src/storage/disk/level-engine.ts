@@ -5,7 +5,6 @@ import path from 'node:path';
 import { callbackify } from 'node:util';
 import { type BatchOperation, type IteratorOptions, Level } from 'level';
 
-import { isError } from '../../wire/thrown.ts';
 import { corruptError, directoryLockedError, ioError, pathDeletedError } from '../contract/errors.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import type { KeyVersion } from '../level-files/table-file.ts';
@@ -269,7 +268,7 @@ function readingError(location: string, error: unknown): Error {
 
 /** Unwraps an error of the `level` package, and returns the underlying LevelDB error with its code. */
 function unwrapLevelError(error: unknown): { readonly code: unknown; readonly cause: Error } {
-  const outer = isError(error) ? error : new Error(String(error));
-  const cause = isError(outer.cause) ? outer.cause : outer;
+  const outer = Error.isError(error) ? error : new Error(String(error));
+  const cause = Error.isError(outer.cause) ? outer.cause : outer;
   return { code: 'code' in cause ? cause.code : undefined, cause };
 }

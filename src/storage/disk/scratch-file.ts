@@ -18,7 +18,6 @@ import { crc32 } from 'node:zlib';
 
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
 import { ioError, isDiskFull } from '../contract/errors.ts';
 import { isOutOfDescriptors } from './descriptor-retry.ts';
 
@@ -226,7 +225,7 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   #ioError(error: unknown): QuorateError {
-    const cause = isError(error) ? error : new Error(String(error));
+    const cause = Error.isError(error) ? error : new Error(String(error));
     return ioError(`the scratch file ${this.#path} could not be read or written`, cause);
   }
 

@@ -10,7 +10,6 @@ import { crc32 } from 'node:zlib';
 
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
 import { corruptError, ioError, noncriticalWriteError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { ChunkFile } from './chunk-file.ts';
@@ -235,7 +234,7 @@ export class SnapshotFiles implements SnapshotStore {
       try {
         await this.#files.remove(name);
       } catch (error) {
-        throw isError(error) ? ioError(`the snapshot file ${name} could not be deleted`, error) : error;
+        throw Error.isError(error) ? ioError(`the snapshot file ${name} could not be deleted`, error) : error;
       }
     }
   }

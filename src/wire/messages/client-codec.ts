@@ -27,7 +27,6 @@ import type { WireReader } from '../frames/wire-reader.ts';
 import { peekOperationType } from '../operations/header.ts';
 import { MAX_TXN_ITEMS } from '../operations/txn-decode-budget.ts';
 import { isRenewal } from '../operations/write-priority.ts';
-import { isError } from '../thrown.ts';
 import type {
   AnyQuery,
   ClientLimits,
@@ -225,7 +224,7 @@ function readClientMessage(from: WireReader): ReceivedMessage {
 }
 
 function invalidRequest(id: number, error: unknown): InvalidRequest {
-  const { message, cause } = isError(error) ? error : new Error(String(error));
+  const { message, cause } = Error.isError(error) ? error : new Error(String(error));
   return { type: 'invalid', id, code: QuorateError.is(cause) ? cause.code : 'INVALID_ARGUMENT', message };
 }
 

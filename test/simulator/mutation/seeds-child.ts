@@ -4,7 +4,6 @@
  */
 import { createInterface } from 'node:readline';
 
-import { isError } from '../../../src/wire/thrown.ts';
 import { FAULT_KINDS, type FaultKind, type PlanOptions, runSeed, type SeedVerdict } from '../index.ts';
 import type { Job, Options, Outcome } from './run-seeds.ts';
 
@@ -45,7 +44,7 @@ function outcomeOf(seed: number, verdict: SeedVerdict, cpuMs: number): Outcome {
       return { type: 'held', seed, result: verdict.result, cpuMs };
     case 'broken': {
       const { signature, error } = verdict;
-      const message = isError(error) ? (error.stack ?? error.message) : String(error);
+      const message = Error.isError(error) ? (error.stack ?? error.message) : String(error);
       return { type: 'broken', seed, signature, message: message.slice(0, 2_000), cpuMs };
     }
     case 'not repeatable':

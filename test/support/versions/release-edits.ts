@@ -114,7 +114,7 @@ function withLinksFrom(page: string, section: string): string {
 
 /** Replaces the owner in addresses, and the version in the names of files and images. */
 function withNames(text: string, previous: Release, { owner, version }: Release): string {
-  const oldVersion = `${previous.version.replaceAll('.', '[.]')}\\b`;
+  const oldVersion = `${RegExp.escape(previous.version)}\\b`;
   return text
     .replaceAll(`github.com/${previous.owner}/quorate`, `github.com/${owner}/quorate`)
     .replaceAll(/[\w-]+(?=\.github\.io\/quorate)/gu, owner.toLowerCase())

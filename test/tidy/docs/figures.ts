@@ -48,7 +48,7 @@ function quote(words: readonly string[], ...figures: readonly (string | undefine
 }
 
 function patternOf({ words }: Quote): RegExp {
-  return new RegExp(words.map((each) => each.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&')).join(FIGURE), 'u');
+  return new RegExp(words.map((each) => RegExp.escape(each)).join(FIGURE), 'u');
 }
 
 function find(page: string, pattern: RegExp): readonly string[] {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/base/deferred.ts';
 import { keyText } from '../../../src/client/arguments/keys.ts';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
@@ -255,7 +254,7 @@ test.each(['continues', 'stops'])(
     for (const name of ['first', 'second', 'third']) await queue.push(name);
     const stop = new AbortController();
     const seen: string[] = [];
-    const puts = new Deferred<ReturnType<typeof startPuts>>();
+    const puts = Promise.withResolvers<ReturnType<typeof startPuts>>();
     let previous: Promise<unknown> = Promise.resolve();
     await queue.work(
       async (job) => {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
-import { isError, messageOf } from '../../../src/wire/thrown.ts';
+import { messageOf } from '../../../src/wire/thrown.ts';
 import { StoreNode } from './store-node.ts';
 
 test('bytes from another realm are keys, ends of ranges and values, and an imitation is rejected', async () => {
@@ -43,7 +43,7 @@ test.each([
 
 test('an error from another realm is recognized', () => {
   const error: unknown = runInNewContext(`new TypeError('no')`);
-  expect([isError(error), messageOf(error), isError({ message: 'no' }), messageOf(5)]).toEqual([
+  expect([Error.isError(error), messageOf(error), Error.isError({ message: 'no' }), messageOf(5)]).toEqual([
     true,
     'no',
     false,

@@ -2,7 +2,6 @@ import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/base/deferred.ts';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { streamRange } from '../../../src/etcd/calls/kv/range-stream.ts';
 import { keepAlive } from '../../../src/etcd/calls/leases.ts';
@@ -26,7 +25,7 @@ async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
 }
 
 test('a watch request that is still pending when its stream closes creates no watch', async () => {
-  const answered = new Deferred<void>();
+  const answered = Promise.withResolvers<void>();
   const link = openLink();
   // The node answers the reads of the current revision only after the stream has ended.
   link.read = async () => {

@@ -15,7 +15,6 @@ import path from 'node:path';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/base/deferred.ts';
 import {
   checkNodeCanStart,
   openOfflineDirectory,
@@ -88,7 +87,7 @@ test('every single flipped bit in a LevelDB table file is detected', async () =>
 
 test('the check of LevelDB tables reads the next table without waiting for the current one', async () => {
   const log = await logWithTables(2);
-  const bothAsked = new Deferred<void>();
+  const bothAsked = Promise.withResolvers<void>();
   let asked = 0;
   const read = async (name: string): Promise<Uint8Array> => {
     if (name.endsWith('.ldb')) {

@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest';
 
-import { Deferred } from '../../../src/base/deferred.ts';
 import type { EngineRecord } from '../../../src/storage/contract/interfaces.ts';
 import { append, commands, readEntries, writeToLog } from './log-calls.ts';
 import { freshDisk, openOn } from './memory-log.ts';
@@ -12,8 +11,8 @@ test.each([
   const disk = freshDisk();
   const log = await openOn(disk);
   for (const first of [1, 3, 5]) await writeToLog(log, append(commands(first, first + 1, 1)));
-  const found = new Deferred<void>();
-  const truncated = new Deferred<void>();
+  const found = Promise.withResolvers<void>();
+  const truncated = Promise.withResolvers<void>();
   const read = disk.engine[method].bind(disk.engine);
   vi.spyOn(disk.engine, method).mockImplementationOnce(
     async (

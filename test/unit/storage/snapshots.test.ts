@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 
-import { Deferred } from '../../../src/base/deferred.ts';
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { encodeManifest } from '../../../src/storage/snapshots/manifest.ts';
 import type { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
@@ -183,7 +182,7 @@ describe('a snapshot from another node', () => {
     const store = await foundOn(disk);
     const first = await store.receive(manifest);
     for (const chunk of chunksOf(content, CHUNK_BYTES)) await writeChunk(first, chunk);
-    const landing = new Deferred<void>();
+    const landing = Promise.withResolvers<void>();
     const replace = disk.fileEngine.replace.bind(disk.fileEngine);
     disk.fileEngine.replace = async (name, bytes) => {
       await landing.promise;

@@ -14,7 +14,6 @@
 import { constants } from 'node:fs';
 
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import { open } from '../../../base/open-file.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
@@ -234,7 +233,7 @@ export class AuditFile {
     this.#isStopped = true;
     this.#cancelRetry?.();
     this.#startWriting();
-    const tooLong = new Deferred<void>();
+    const tooLong = Promise.withResolvers<void>();
     const cancel = this.#options.clock.schedule(MAX_STOP_MS, () => tooLong.resolve());
     await Promise.race([this.#written, tooLong.promise]);
     cancel();

@@ -8,7 +8,6 @@ import path from 'node:path';
 import { allowsClientAuth, nodeIdFromCertificate, type TlsKeys } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
-import { isError } from '../../../wire/thrown.ts';
 import { readProtectedFile } from './protected-file.ts';
 import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
 
@@ -59,8 +58,8 @@ export async function readTlsFiles(dir: string): Promise<TlsFileContents> {
 }
 
 function ignoreMissingFile(error: unknown): null {
-  const cause = isError(error) ? error.cause : null;
-  if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return null;
+  const cause = Error.isError(error) ? error.cause : null;
+  if (Error.isError(cause) && 'code' in cause && cause.code === 'ENOENT') return null;
   throw error;
 }
 

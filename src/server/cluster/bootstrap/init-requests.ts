@@ -4,7 +4,6 @@
  * it ends with the process.
  */
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
@@ -71,7 +70,7 @@ const REJECTED_HINT =
 const NOT_BOOTSTRAPPED_HINT = 'start every node in --peers with the same list, and rerun init';
 
 interface PendingInit {
-  readonly result: Deferred<InitResult>;
+  readonly result: PromiseWithResolvers<InitResult>;
   readonly minUptimeMs: Millis;
   readonly firstRules: string | null;
   readonly deadline: Millis;
@@ -105,7 +104,7 @@ export class InitRequests {
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError(signal.reason);
     const firstRules = access === undefined ? null : this.#owner.encodeInitialRules(access);
-    const result = new Deferred<InitResult>();
+    const result = Promise.withResolvers<InitResult>();
     const deadline = this.#clock.now() + timeoutMs;
     const request: PendingInit = {
       result,

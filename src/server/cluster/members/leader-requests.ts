@@ -12,7 +12,6 @@
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -76,7 +75,7 @@ export class LeaderRequests {
   #openCount = 0;
   #isClosed = false;
   /** Resolves at the next call of `poll`; null while no request waits. */
-  #nextPoll: Deferred<void> | null = null;
+  #nextPoll: PromiseWithResolvers<void> | null = null;
 
   constructor(node: LeaderRequestDeps) {
     this.#node = node;
@@ -258,7 +257,7 @@ export class LeaderRequests {
   }
 
   #polled(): Promise<void> {
-    this.#nextPoll ??= new Deferred();
+    this.#nextPoll ??= Promise.withResolvers();
     return this.#nextPoll.promise;
   }
 }

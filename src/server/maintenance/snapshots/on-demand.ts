@@ -4,7 +4,6 @@
  * snapshot stays on disk until all its clients have released it.
  */
 
-import { Deferred } from '../../../base/deferred.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../../storage/index.ts';
@@ -32,7 +31,7 @@ export interface PinnedSnapshot {
 interface SnapshotRequest {
   readonly principal: Principal;
   readonly through: LogIndex;
-  readonly made: Deferred<SnapshotManifest>;
+  readonly made: PromiseWithResolvers<SnapshotManifest>;
   id: string | null;
 }
 
@@ -79,7 +78,7 @@ export class OnDemandSnapshots {
         `${principal} has reached the per-principal limit of ${own} concurrent snapshot downloads`,
       );
     }
-    const request: SnapshotRequest = { principal, through, made: new Deferred(), id: null };
+    const request: SnapshotRequest = { principal, through, made: Promise.withResolvers(), id: null };
     this.#requests.add(request);
     const newest = this.#store.manifests[0];
     if (newest !== undefined) this.made(newest);

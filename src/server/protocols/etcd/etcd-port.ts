@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { OpenConnection } from '../../../api/connection.ts';
-import { Deferred } from '../../../base/deferred.ts';
 import type {
   CallerIdentity,
   EtcdAdapterDeps,
@@ -112,7 +111,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   async *followHealth(signal: AbortSignal): AsyncGenerator<boolean> {
-    let changed = new Deferred<void>();
+    let changed = Promise.withResolvers<void>();
     const wake = (): void => changed.resolve();
     signal.addEventListener('abort', wake);
     this.#healthListeners.add(wake);
@@ -120,7 +119,7 @@ export class EtcdPort implements EtcdAdapterDeps {
     try {
       while (!signal.aborted) {
         const health = this.#health;
-        changed = new Deferred();
+        changed = Promise.withResolvers();
         yield health === 'serving';
         if (health === 'stopping') return;
         await changed.promise;

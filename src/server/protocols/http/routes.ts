@@ -10,7 +10,6 @@ import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../..
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { isError } from '../../../wire/thrown.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { anonymousIdentity } from '../../access/authentication/authenticator.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
@@ -188,7 +187,7 @@ curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 }
 
 function toInvalidArgument(error: unknown): QuorateError {
-  const isMalformed = isError(error) && (error.name === 'URIError' || error.name === 'TypeError');
+  const isMalformed = Error.isError(error) && (error.name === 'URIError' || error.name === 'TypeError');
   const message = isMalformed ? error.message : String(error);
   return new QuorateError('INVALID_ARGUMENT', message, { cause: error });
 }

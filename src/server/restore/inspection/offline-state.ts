@@ -9,7 +9,6 @@ import path from 'node:path';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../kv/index.ts';
 import { isDiskFull } from '../../../storage/contract/errors.ts';
 import { ScratchFile } from '../../../storage/index.ts';
-import { isError } from '../../../wire/thrown.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
 const VALUES_BYTES = 8 * 1024 * 1024;
@@ -53,7 +52,7 @@ export async function withScratchFile<T>(
 }
 
 function isDiskFullError(error: unknown): boolean {
-  return isDiskFull(error) || (isError(error) && isDiskFullError(error.cause));
+  return isDiskFull(error) || (Error.isError(error) && isDiskFullError(error.cause));
 }
 
 /**

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../../src/base/deferred.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
@@ -84,7 +83,7 @@ test('a node stores the write counts of its peers when they have changed', () =>
 
 test('on a slow disk, the write counts of peers are saved one save at a time, each with the newest values', async () => {
   const n1 = new CountingNode(1);
-  const stored = new Deferred<void>();
+  const stored = Promise.withResolvers<void>();
   n1.stores = stored.promise;
   for (const writes of [20, 21, 22]) {
     n1.hears({ type: 'durableWrites', writes });
