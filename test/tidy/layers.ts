@@ -39,10 +39,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/raft':                       {},
   'src/ops':                        {},
   'src/kv':                         { uses: 'ops' },
-  'src/wire':                       { uses: 'ops', types: 'kv raft', packages: 'msgpackr/*' },
+  'src/wire':                       { uses: 'ops', types: 'kv raft', packages: '@exodus/bytes/* ipaddr.js msgpackr/*' },
 
   // The node.
-  'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* level valibot' },
+  'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* crc-32* hysnappy level valibot' },
   'src/transport':                  { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
   'src/api':                        { uses: `wire ${ASYNC}`, types: 'kv' },
   'src/etcd':                       { uses: `api wire ${HOST}`, types: 'kv transport', packages: 'node:* protobufjs/*' },

@@ -8,7 +8,7 @@
  *   the data
  */
 import { ByteCursor } from './byte-cursor.ts';
-import { maskedCrc } from './crc32c.ts';
+import { maskedCrc } from './masked-crc.ts';
 
 const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;

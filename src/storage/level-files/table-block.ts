@@ -10,11 +10,16 @@
  * A record has three varints: the length of the prefix shared with the previous key, the length of the rest
  * of the key, and the length of the value. The rest of the key and the value follow.
  */
+import { snappyUncompressor } from 'hysnappy';
+
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
-import { maskedCrc } from './crc32c.ts';
-import { decompressSnappy } from './snappy.ts';
+import { maskedCrc } from './masked-crc.ts';
 
 const SNAPPY = 1;
+/** Limit for the size of a decompressed block. LevelDB's blocks have about 4 KiB, or one large value. */
+const MAX_BLOCK_BYTES = 64 * 1024 * 1024;
+
+let uncompress: ReturnType<typeof snappyUncompressor> | undefined;
 
 /** The offset and length of a block in its table file, without the trailing compression byte and checksum. */
 export interface BlockHandle {
@@ -49,6 +54,18 @@ export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
   const isParsed = content !== null && tryParse(() => parseRecords(content, records)) !== null;
   if (!isValid) return { records, corruption: 'has a checksum mismatch' };
   return { records, corruption: isParsed ? null : 'is invalid' };
+}
+
+/** Throws `MalformedBytesError` for invalid input. */
+function decompressSnappy(compressed: Uint8Array): Uint8Array {
+  const length = new ByteCursor(compressed).varint();
+  if (length > MAX_BLOCK_BYTES) throw new MalformedBytesError('a compressed block is too large');
+  uncompress ??= snappyUncompressor();
+  try {
+    return uncompress(compressed, length);
+  } catch (cause) {
+    throw new MalformedBytesError('a compressed block is invalid', { cause });
+  }
 }
 
 /**
