@@ -35,8 +35,9 @@ export function publicDeclarations(root: string, entries: readonly string[]): De
   const kept = new Set<Statement>();
   const wanted = entries.map((file) => ({ file, name: ALL }));
   for (const { file, name } of wanted) {
-    const statements = files.get(file) ?? parse(file, readFileSync(path.join(root, file), 'utf8'));
-    files.set(file, statements);
+    const statements = files.getOrInsertComputed(file, () =>
+      parse(file, readFileSync(path.join(root, file), 'utf8')),
+    );
     for (const statement of statements) {
       // `export *` passes the request on to its module.
       if (statement.name === ALL) wanted.push(...statement.uses.map((used) => ({ ...used, name })));

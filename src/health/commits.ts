@@ -1,7 +1,7 @@
 /** Finds a leader that cannot commit, although it is connected to a majority. */
 
+import { formatDuration } from '../base/format.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration } from './format.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';

@@ -1,10 +1,11 @@
 /**
  * Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups.
  */
+
+import { formatDuration } from '../base/format.ts';
 import { isNodejsTooOld, MIN_NODEJS_MAJOR } from '../base/nodejs-version.ts';
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration } from './format.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
 import { DEMO_CLUSTER_NAME, renewalHint } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
@@ -44,7 +45,7 @@ export function checkSettingsMatch({ responding, unreachable }: HealthCheckInput
 export function checkSharedHosts({ present, size }: HealthCheckInput): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
-  for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
+  for (const { id, peer } of members) by.getOrInsert(hostOf(peer), []).push(id);
   const [host = '', nodes = []] = [...by].toSorted(([, a], [, b]) => b.length - a.length)[0] ?? [];
   // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes,
   // which cannot tolerate a failure wherever they run.
@@ -221,10 +222,10 @@ function groupNodesBy(
   nodes: readonly RespondingNode[],
   valueOf: (node: RespondingNode) => string | undefined,
 ): ReadonlyMap<string, readonly string[]> {
-  const by = new Map<string, readonly string[]>();
+  const by = new Map<string, string[]>();
   for (const node of nodes) {
     const value = valueOf(node);
-    if (value !== undefined) by.set(value, [...(by.get(value) ?? []), node.id]);
+    if (value !== undefined) by.getOrInsert(value, []).push(node.id);
   }
   return by;
 }

@@ -1,9 +1,9 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
 
 import type { NodeStatus } from '../admin/status.ts';
+import { formatDuration } from '../base/format.ts';
 import { SPLIT_BRAIN_HINT } from './cluster-identity.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration } from './format.ts';
 import type { HealthCheckInput, RespondingNode, UnreachableNode } from './health-check-input.ts';
 import { availableVoters, findPeerRejection, isRejoining, replicatingVoters } from './health-check-input.ts';
 import { describeQuorumLoss, unreachableVotersHint, votersWithoutData } from './quorum-loss.ts';

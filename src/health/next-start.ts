@@ -7,11 +7,11 @@ import type { HealthCheckInput } from './health-check-input.ts';
 import { statusesOf } from './report.ts';
 
 export function checkRestartReadiness({ report }: HealthCheckInput): readonly Finding[] {
-  const nodesByText = new Map<string, readonly string[]>();
+  const nodesByText = new Map<string, string[]>();
   for (const { id, startProblems = [] } of statusesOf(report.nodes)) {
     for (const { message, hint } of startProblems) {
       const text = hint === null ? message : `${message}. Hint: ${hint.replace(/\.$/u, '')}`;
-      nodesByText.set(text, [...(nodesByText.get(text) ?? []), id]);
+      nodesByText.getOrInsert(text, []).push(id);
     }
   }
   const blocked = [...nodesByText].map(([text, nodes]): Finding => {

@@ -6,8 +6,8 @@ import {
   type Incidents,
   TIME_PAUSE_INCIDENT_MS,
 } from '../admin/incidents.ts';
+import { formatDuration } from '../base/format.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration } from './format.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 import { formatPairs } from './links.ts';
 import { withHostComment } from './suggested-commands.ts';

@@ -1,9 +1,9 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
 
 import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
+import { formatDuration, formatSize } from '../base/format.ts';
 import { LOW_SPACE_CLEAR_FACTOR, UNLIMITED_HEAP_FLAG } from '../wire/node-defaults.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
 import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
@@ -225,4 +225,9 @@ export function checkClockSkew({ responding }: HealthCheckInput): readonly Findi
     const what = `the clock on ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the other nodes: ${why}`;
     return [{ cause: 'clock-skew', nodes: [id], what, command: withHostComment(id, 'date -u') }];
   });
+}
+
+/** Formats a node's free disk space; `-` if it is unknown. */
+export function formatFreeSpace({ freeBytes }: NodeStatus): string {
+  return freeBytes === null ? '-' : formatSize(freeBytes);
 }

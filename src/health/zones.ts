@@ -1,6 +1,7 @@
 /** Says for each zone what its loss would mean now, and finds zones that are lost or isolated. */
 
 import { isConnectedTo, type MemberStatus } from '../admin/status.ts';
+import { formatDuration } from '../base/format.ts';
 import {
   formatZoneCounts,
   LAST_ZONE_LOSS_MESSAGE,
@@ -9,7 +10,6 @@ import {
   ZONE_LOSS_MESSAGES,
 } from '../wire/names/zones.ts';
 import type { Finding } from './finding-causes.ts';
-import { formatDuration } from './format.ts';
 import { type HealthCheckInput, type RespondingNode, replicatingVoters } from './health-check-input.ts';
 import { currentMembers, currentPlacement, type NodeReport, statusesOf } from './report.ts';
 import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';

@@ -1,8 +1,8 @@
 /** Prints the nodes of a cluster as a table, then why nodes do not serve, then the zones and the findings. */
 
 import { isLowOnDisk, type NodeStatus } from '../../admin/status.ts';
+import { formatDuration, formatSize } from '../../base/format.ts';
 import type { ClusterHealth } from '../../health/diagnose.ts';
-import { formatDuration, formatFreeSpace, formatSize } from '../../health/format.ts';
 import {
   type ClusterReport,
   currentMembers,
@@ -10,6 +10,7 @@ import {
   type NodeReport,
   progressOf,
 } from '../../health/report.ts';
+import { formatFreeSpace } from '../../health/resources.ts';
 import { type Column, selectFittingColumns } from '../terminal/columns.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';

@@ -2,6 +2,7 @@
 
 import type { DrillMeasurements, DrillRecord, FailoverRecord } from '../../admin/event-log.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
+import { formatDuration } from '../../base/format.ts';
 import { toPrintableJson, toPrintableText } from '../terminal/bytes-to-text.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
@@ -138,11 +139,11 @@ function formatPercent(availability: number): string {
 
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
   if (periodMs === null) return 'no unplanned failovers recorded';
-  const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
+  const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatDuration(periodMs)}`;
   if (mtbfMs === null || mttrMs === null || availability === null) {
     return `${failovers}; availability unknown: the start of an outage was not recorded`;
   }
-  return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${formatOutage(mttrMs)}, availability ${formatPercent(availability)} %`;
+  return `${failovers}; MTBF ${formatDuration(mtbfMs)}, MTTR ${formatOutage(mttrMs)}, availability ${formatPercent(availability)} %`;
 }
 
 function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {
@@ -178,22 +179,8 @@ function formatDrillSummary({
   if (lastAgoMs === null) {
     return 'no drills recorded; check readiness with quorate drill leader-pause --dry-run';
   }
-  const last = `most recent ${formatCoarseDuration(lastAgoMs)} ago`;
+  const last = `most recent ${formatDuration(lastAgoMs)} ago`;
   const drills = `${count} ${count === 1 ? 'drill' : 'drills'}, ${last}`;
   if (measured === 0) return `${drills}, none measured`;
   return `${drills}; RTO ${medianRtoMs} ms (median), ${worstRtoMs} ms (worst); ${lostWrites} writes lost`;
-}
-
-const UNITS = [
-  ['day', 86_400_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
-  ['second', 1_000],
-] as const;
-
-/** Formats a duration, such as `90 seconds`. Uses the largest unit in which the number is at least 2. */
-export function formatCoarseDuration(ms: number): string {
-  const [name, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['second', 1_000];
-  const count = Math.floor(ms / unitMs);
-  return `${count} ${name}${count === 1 ? '' : 's'}`;
 }

@@ -2,8 +2,9 @@
 
 import { keyBytes } from '../../client/arguments/keys.ts';
 import type { Db, FencedPrefixInfo } from '../../client/index.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 

@@ -22,6 +22,7 @@ import {
   readLostState,
 } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
@@ -32,7 +33,7 @@ import {
 } from '../../wire/keys/queue-keys.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
-import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { replaceFile } from '../terminal/files.ts';
 import { FOOTER_LINE } from './key-lines.ts';
 import { findLostKeys } from './lost-keys.ts';

@@ -11,11 +11,12 @@
  */
 import { createReadStream } from 'node:fs';
 
-import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
+import { bytesToJson, fromBase64Json } from '../../wire/bytes/json-bytes.ts';
+import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
-import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
 
@@ -65,7 +66,7 @@ export async function* readKeyLines(
   name: string,
 ): AsyncGenerator<KeyLine> {
   const head = await readFileHeader(file);
-  const encoding = detectEncoding(head);
+  const encoding = encodingOf(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
   let number = 0;
   for await (const bytes of splitLines(file, LINE_BREAKS[encoding])) {
@@ -175,10 +176,7 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
 
 function toBytes(field: string, json: unknown): Uint8Array {
   if (typeof json === 'string' && !/\p{Surrogate}/u.test(json)) return Buffer.from(json);
-  if (typeof json === 'object' && json !== null && 'b64' in json && typeof json.b64 === 'string') {
-    const bytes = Buffer.from(json.b64, 'base64');
-    // Buffer skips what is not base64.
-    if (bytes.toString('base64') === json.b64 && Object.keys(json).length === 1) return bytes;
-  }
+  const bytes = fromBase64Json(json);
+  if (bytes !== null) return bytes;
   throw new Error(`${field} must be a string, or {"b64": "…"} with valid base64`);
 }

@@ -10,8 +10,9 @@ import type {
   ScanOptions,
   TouchOptions,
 } from '../../client/index.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {

@@ -1,8 +1,9 @@
 /** The actions of `history` and `revert`. */
 import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
-import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 import { keyNotFoundError, toEntryJson } from './actions.ts';
 import { fetchRevisionAgesMs } from './revision-ages.ts';

@@ -5,9 +5,10 @@ import { sleep } from '../../base/wait.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { Db, LeaseState } from '../../client/index.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type CommandContext, notInShellError } from '../command/context.ts';
-import { bytesToJson, bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 

@@ -2,6 +2,8 @@
  * Lists the keys that have a TTL, for an export. It uses the HTTP API, because etcd's does not show that
  * time.
  */
+
+import { type Base64Json } from '../../wire/bytes/json-bytes.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import type { MigrationContext } from './context.ts';
@@ -24,6 +26,6 @@ export async function listExpiringKeys(
   }
 }
 
-function bytesOf(key: string | { readonly b64: string }): Buffer {
+function bytesOf(key: string | Base64Json): Buffer {
   return typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.b64, 'base64');
 }

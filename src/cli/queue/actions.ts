@@ -1,10 +1,11 @@
 /** The actions of `queue …`. */
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { PurgeOptions, Queue } from '../../client/coordination/queue.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
-import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 
 const SCHEDULES_REMAIN =

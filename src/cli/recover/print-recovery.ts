@@ -1,5 +1,5 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
-import { formatDuration } from '../../health/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import {
   hasData,
   type NodeResponse,

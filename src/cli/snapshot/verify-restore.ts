@@ -1,7 +1,7 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
 import { stat } from 'node:fs/promises';
 
-import { formatDuration } from '../../health/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
 import { newCertificatesHint } from '../../server/config/start-hints.ts';
 import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';

@@ -1,24 +1,6 @@
 /** Formats keys and values, which may be arbitrary bytes, for terminals and for JSON. */
 import { CONTROL_CHARACTERS, escapeControlCharacters } from '../../wire/bytes/printable.ts';
-
-const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** Decodes the bytes as UTF-8. Returns null if they are not valid UTF-8. */
-export function tryDecodeUtf8(bytes: Uint8Array): string | null {
-  try {
-    return strictUtf8.decode(bytes);
-  } catch {
-    return null;
-  }
-}
-
-/**
- * Converts bytes to a JSON value, as the HTTP API does: a string if they are valid UTF-8, otherwise
- * `{ "b64": … }`.
- */
-export function bytesToJson(bytes: Uint8Array): string | { readonly b64: string } {
-  return tryDecodeUtf8(bytes) ?? { b64: Buffer.from(bytes).toString('base64') };
-}
+import { tryDecodeUtf8 } from '../../wire/bytes/text-coders.ts';
 
 /**
  * Formats bytes for one line of a terminal: control characters are escaped, and invalid UTF-8 is shown as
@@ -26,7 +8,7 @@ export function bytesToJson(bytes: Uint8Array): string | { readonly b64: string 
  */
 export function bytesToPrintableText(bytes: Uint8Array): string {
   const text = tryDecodeUtf8(bytes);
-  if (text === null) return `b64:${Buffer.from(bytes).toString('base64')}`;
+  if (text === null) return `b64:${bytes.toBase64()}`;
   return escapeControlCharacters(text);
 }
 

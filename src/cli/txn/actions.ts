@@ -1,5 +1,6 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
+import { fromBase64Json } from '../../wire/bytes/json-bytes.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
@@ -98,14 +99,10 @@ function rejectEmptyBounds(range: object): void {
   }
 }
 
-/**
- * Decodes `{"b64": …}` strictly. `Buffer.from` alone would skip invalid characters and return the wrong
- * bytes.
- */
-function decodeBase64({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
-  const bytes = Buffer.from(typeof b64 === 'string' ? b64 : '', 'base64');
-  if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);
-  const message = `${toPrintableJson({ b64, ...more })} must be {"b64": "…"} with valid base64`;
+function decodeBase64(json: object): Uint8Array {
+  const bytes = fromBase64Json(json);
+  if (bytes !== null) return bytes;
+  const message = `${toPrintableJson(json)} must be {"b64": "…"} with valid base64`;
   const hint = 'pad base64 with = to a multiple of four characters';
   throw invalidArgumentError(message, hint);
 }

@@ -2,9 +2,10 @@
 
 import { keyBytes } from '../../client/arguments/keys.ts';
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
+import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { type CommandContext, notInShellError } from '../command/context.ts';
 import { toEntryJson } from '../keys/actions.ts';
-import { bytesToJson, bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 
 export interface WatchFlags {

@@ -310,8 +310,8 @@ function checkLogin({ user, password, accessToken }: ConnectOptions): string | n
       'password authentication requires user (without a colon) and password, and no accessToken',
     );
   }
-  const base64 = btoa(String.fromCharCode(...encoder.encode(`${user}:${password}`)));
-  return PASSWORD_TOKEN_PREFIX + base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  const login = encoder.encode(`${user}:${password}`);
+  return PASSWORD_TOKEN_PREFIX + login.toBase64({ alphabet: 'base64url', omitPadding: true });
 }
 
 /** Checks the access token. The error message omits the token, because it is a secret. */

@@ -1,5 +1,6 @@
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { bytesToJson, toBase64Json } from '../../wire/bytes/json-bytes.ts';
+import { lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
@@ -157,7 +158,7 @@ export class Entry<Out = Uint8Array> {
     const { value, error } = this.#shownValue();
     // The error message can quote the stored value, so it must not reach an HTTP response.
     const decoded = error === undefined ? { value } : { error: 'VALUE_INVALID' };
-    const shown = this.#codec === IDENTITY_CODEC ? { value: textOrBytes(this.valueBytes) } : decoded;
+    const shown = this.#codec === IDENTITY_CODEC ? { value: bytesToJson(this.valueBytes) } : decoded;
     const fields = { key, ...shown, createRevision, modRevision, version, lease, remainingMs };
     return JSON.parse(JSON.stringify(fields, replaceNonJson));
   }
@@ -186,18 +187,10 @@ export class Entry<Out = Uint8Array> {
   }
 }
 
-function textOrBytes(bytes: Uint8Array): string | Uint8Array {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return bytes;
-  }
-}
-
 function replaceNonJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   // For a Buffer, `value` is already the result of its `toJSON` method.
   const bytes = isBytes(value) ? value : this[key];
-  if (isBytes(bytes)) return { b64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
+  if (isBytes(bytes)) return toBase64Json(bytes);
   return ['Set', 'Map'].includes(tagOf(value)) ? Array.from(Object(value)) : value;
 }

@@ -210,7 +210,7 @@ export class TransactionTurn {
     this.#state = { is: 'held', keys, since };
     if (keys.ranges.length > 0) this.#table.rangeReaders.set(this, keys.ranges);
     for (const [holders, key] of this.#rowsOf(keys)) {
-      holders.set(key, (holders.get(key) ?? new Set<TransactionTurn>()).add(this));
+      holders.getOrInsertComputed(key, () => new Set()).add(this);
     }
   }
 

@@ -48,8 +48,7 @@ export class HandshakeQueue {
     connect: (events: SocketEvents) => ClientSocket,
   ): ClientSocket {
     const queue = this.#queues.get(url) ?? { activeCount: 0, waiting: new Map() };
-    const sockets = this.#clients.get(client) ?? { handshaking: 0, open: 0 };
-    this.#clients.set(client, sockets);
+    const sockets = this.#clients.getOrInsertComputed(client, () => ({ handshaking: 0, open: 0 }));
     let socket: ClientSocket | undefined;
     let state: keyof ClientSockets | null = null;
     /** Set while this socket has a place in the queue. */

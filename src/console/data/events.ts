@@ -3,9 +3,10 @@
  * node misses its leader is only its view: the list says that the leader was lost if that has ended the
  * leader's term.
  */
+
+import { formatDuration, formatList } from '../../base/format.ts';
 import { leaderlessDurationMs, SAME_EVENT_WINDOW_MS } from '../../health/leaderless.ts';
 import type { NodeEvent } from './events-report.ts';
-import { formatList, formatMilliseconds } from './format.ts';
 
 export interface ClusterEvent {
   readonly at: number;
@@ -101,7 +102,7 @@ function describeEvent(
       const leaderlessMs = leaderlessDurationMs(
         reports.map((each) => ({ at: each.at, leaderlessMs: Number(each.about['leaderlessMs'] ?? 0) })),
       );
-      const gap = leaderlessMs === 0 ? '' : ` after ${formatMilliseconds(leaderlessMs)} without a leader`;
+      const gap = leaderlessMs === 0 ? '' : ` after ${formatDuration(leaderlessMs)} without a leader`;
       return `${leader} elected leader${gap} (term ${termOf(first)})`;
     }
     case 'leader-lost':

@@ -49,8 +49,12 @@ export function toLeaderPeriods(
     const leader = String(about['leader'] ?? '');
     const term = typeof about['term'] === 'number' ? about['term'] : null;
     if (leader === '' || term === null) continue;
-    const period = byTerm.get(term) ?? { leader, from: at, lostAt: new Map(), transferredAt: null };
-    byTerm.set(term, period);
+    const period = byTerm.getOrInsertComputed(term, () => ({
+      leader,
+      from: at,
+      lostAt: new Map(),
+      transferredAt: null,
+    }));
     if (about['event'] === 'leader-lost') period.lostAt.set(node, at);
     else if (about['event'] === 'leader-transfer') period.transferredAt ??= at;
     else period.lostAt.delete(node);

@@ -2,6 +2,7 @@
 import { AdminClient, type ArgumentsOf, type SendRequest } from '../../admin/client.ts';
 import { requestFailureKind, responseError } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
+import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../wire/versions.ts';
@@ -157,5 +158,5 @@ function urlOf(node: string, path: string): string {
 
 function authorizationOf(login: LoginCredentials): string {
   if ('accessToken' in login) return `Bearer ${login.accessToken}`;
-  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${login.user}:${login.password}`)))}`;
+  return `Basic ${encoder.encode(`${login.user}:${login.password}`).toBase64()}`;
 }

@@ -5,9 +5,9 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 
 import { ROUTES } from '../../admin/routes.ts';
+import { formatDuration, formatSize } from '../../base/format.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { mergeEvents } from '../data/events.ts';
-import { formatBytes, formatDuration } from '../data/format.ts';
 import { summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
 import { useFeedback } from '../parts/feedback.tsx';
@@ -179,7 +179,7 @@ function BackupButton(): VNode {
     const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
     const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
     downloadValue(backup, name);
-    return `Downloaded ${name} (${formatBytes(backup.size)}).`;
+    return `Downloaded ${name} (${formatSize(backup.size)}).`;
   };
   const body = (
     <p>

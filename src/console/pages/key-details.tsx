@@ -2,9 +2,10 @@
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 
+import { formatDuration } from '../../base/format.ts';
 import type { Entry, KeyHistory, KeyVersion } from '../../client/exports.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { formatCount, formatDuration } from '../data/format.ts';
+import { formatCount } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';

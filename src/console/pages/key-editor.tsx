@@ -2,9 +2,9 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 
+import { formatSize } from '../../base/format.ts';
 import { parseQuantity } from '../../base/units.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
-import { formatBytes } from '../data/format.ts';
 import { ErrorMessage, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { DiffView } from '../parts/value.tsx';
@@ -156,7 +156,7 @@ function DraftField({
   if (draft.format === 'file') {
     return (
       <p class="notice">
-        This value is too large to edit ({formatBytes(draft.bytes.length)}). Upload a file to replace it.
+        This value is too large to edit ({formatSize(draft.bytes.length)}). Upload a file to replace it.
       </p>
     );
   }

@@ -1,8 +1,9 @@
 /** The list of leases, and the keys of one lease. */
 import type { VNode } from 'preact';
 
+import { formatDuration } from '../../base/format.ts';
 import type { LeaseState } from '../../client/exports.ts';
-import { formatCount, formatDuration } from '../data/format.ts';
+import { formatCount } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';

@@ -1,9 +1,10 @@
 /** Locks, elections and semaphores: who holds each, and who waits for it. */
 import type { VNode } from 'preact';
 
+import { formatDuration } from '../../base/format.ts';
 import type { Db } from '../../client/exports.ts';
 import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import { formatCount, formatDuration } from '../data/format.ts';
+import { formatCount } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';

@@ -2,8 +2,9 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { formatDuration } from '../../base/format.ts';
 import type { JobInfo, JobStatus } from '../../client/exports.ts';
-import { formatCount, formatDuration } from '../data/format.ts';
+import { formatCount } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';

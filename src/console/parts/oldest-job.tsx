@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 
+import { formatDuration } from '../../base/format.ts';
 import { keyText } from '../../client/arguments/keys.ts';
 import { OLDEST_JOB_CANDIDATES, parseJobState } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import { formatDuration } from '../data/format.ts';
 import type { ConsoleSession } from '../store/session.ts';
 import { useLiveQuery, useSession } from './live.ts';
 

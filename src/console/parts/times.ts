@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import { formatDuration } from '../data/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import { useSession } from './live.ts';
 
 /**

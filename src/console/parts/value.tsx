@@ -3,7 +3,7 @@ import { diffLines } from 'diff';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 
-import { formatBytes } from '../data/format.ts';
+import { formatSize } from '../../base/format.ts';
 import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
 import { escapeHiddenCharacters } from './text.tsx';
 
@@ -22,7 +22,7 @@ export function ValueView({ bytes }: { readonly bytes: Uint8Array }): VNode {
           {kind === 'JSON' ? highlight(text) : escapeHiddenCharacters(text)}
         </pre>
         <p class="quiet">
-          {kind}, {formatBytes(bytes.length)}
+          {kind}, {formatSize(bytes.length)}
           {isCut && `. Only the first ${MAX_DISPLAY_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
           <button
             type="button"

@@ -35,8 +35,8 @@ export class LoginPermissions {
     this.#principal = principal;
     this.#permissions = permissions.map(({ permission, start, end }) => ({
       permission,
-      start: decode(start ?? ''),
-      end: decode(end ?? ''),
+      start: Uint8Array.fromBase64(start ?? ''),
+      end: Uint8Array.fromBase64(end ?? ''),
     }));
   }
 
@@ -101,8 +101,4 @@ function toPart({ start, end }: Permission): ReadableScope {
 /** If `start` has only the beginning of a name, the name that is returned ends with `*`. */
 function ownerOf(start: Uint8Array): ReturnType<typeof parseWaitQueue> {
   return parseWaitQueue(`${keyText(start)}*#`);
-}
-
-function decode(base64: string): Uint8Array {
-  return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 }

@@ -36,9 +36,13 @@ export async function readUsage({ db, health }: ConsoleSession, signal: AbortSig
   });
   const principals = new Map<string, PrincipalUsage>();
   const rowOf = (principal: string): PrincipalUsage => {
-    const row = principals.get(principal) ?? { principal, ...NONE, leases: 0, leasedKeys: 0, sessions: 0 };
-    principals.set(principal, row);
-    return row;
+    return principals.getOrInsertComputed(principal, () => ({
+      principal,
+      ...NONE,
+      leases: 0,
+      leasedKeys: 0,
+      sessions: 0,
+    }));
   };
   for (const client of clients) {
     for (const figure of FIGURES) rowOf(client.principal)[figure] += client[figure];

@@ -1,5 +1,5 @@
 /** Turns the bytes of values into text for display and for editing. */
-import { strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { encoder, tryDecodeUtf8 } from '../../wire/bytes/text-coders.ts';
 
 /** The characters of a value that are shown. The layout of more would make the page slow. */
 export const MAX_DISPLAY_CHARACTERS = 20_000;
@@ -13,11 +13,7 @@ export interface DisplayValue {
 
 /** Returns null for bytes that are not UTF-8, or that contain a zero byte. */
 export function tryDecodeText(bytes: Uint8Array): string | null {
-  try {
-    return bytes.includes(0) ? null : strictDecoder.decode(bytes);
-  } catch {
-    return null;
-  }
+  return bytes.includes(0) ? null : tryDecodeUtf8(bytes);
 }
 
 export function toDisplayValue(bytes: Uint8Array, limit = MAX_DISPLAY_CHARACTERS): DisplayValue {
@@ -81,14 +77,14 @@ export function bytesToDraft(bytes: Uint8Array): ValueDraft {
   const text = tryDecodeText(bytes);
   // A text area would turn each carriage return into a line feed.
   if (text !== null && !text.includes('\r')) return { format: 'text', text };
-  return { format: 'base64', text: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
+  return { format: 'base64', text: bytes.toBase64() };
 }
 
 export function draftToBytes(draft: ValueDraft): Uint8Array {
   if (draft.format === 'file') return draft.bytes;
-  if (draft.format === 'text') return new TextEncoder().encode(draft.text);
+  if (draft.format === 'text') return encoder.encode(draft.text);
   try {
-    return Uint8Array.from(atob(draft.text), (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(draft.text);
   } catch (cause) {
     throw new Error('the value is not valid Base64', { cause });
   }

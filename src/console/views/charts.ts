@@ -4,7 +4,8 @@
  */
 import uPlot from 'uplot';
 
-import { formatMilliseconds, formatRate, roundUpToAxisLimit } from '../data/format.ts';
+import { formatDuration } from '../../base/format.ts';
+import { formatRate, roundUpToAxisLimit } from '../data/format.ts';
 import type { TimelineData, TimeSpan } from './timeline-view.tsx';
 
 const HEIGHT = 130;
@@ -37,7 +38,7 @@ const ERRORS: ChartSpec = { ...RATES, title: 'Errors per second', lines: { error
 const LATENCIES: ChartSpec = {
   title: 'Latency',
   lines: { p50: '--first', p99: '--second' },
-  text: formatMilliseconds,
+  text: formatDuration,
   // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
   scale: { distr: 3, range: [...LATENCY_MS] },

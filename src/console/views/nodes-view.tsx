@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
 
 import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
-import { formatDuration as formatAge } from '../../health/format.ts';
+import { formatDuration, formatSize } from '../../base/format.ts';
 import { type ClusterReport, isStableRole, progressOf } from '../../health/report.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
-import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
+import { formatCount } from '../data/format.ts';
 
 const COLUMNS = [
   'Node',
@@ -77,15 +77,13 @@ function figuresOf({ role }: MemberView, status: NodeStatus, cluster: ClusterRep
   const { commitIndex, appliedIndex, lag, keyCount } = progressOf(cluster, status);
   return [
     ...[term, commitIndex, appliedIndex].map(formatCount),
-    role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(lag),
+    role === 'replica' && stalenessMs !== null ? formatDuration(stalenessMs) : formatCount(lag),
     formatCount(keyCount),
     <div>
-      <div>{residentBytes === null ? '–' : `${formatBytes(residentBytes)} resident`}</div>
-      <small>
-        {heap !== null && `heap ${formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`}
-      </small>
+      <div>{residentBytes === null ? '–' : `${formatSize(residentBytes)} resident`}</div>
+      <small>{heap !== null && `heap ${formatSize(heap.liveBytes)} of ${formatSize(heap.limitBytes)}`}</small>
     </div>,
-    freeBytes === null ? '–' : formatBytes(freeBytes),
+    freeBytes === null ? '–' : formatSize(freeBytes),
     version,
   ];
 }

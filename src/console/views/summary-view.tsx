@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 
+import { formatDuration } from '../../base/format.ts';
 import {
   FINDING_CAUSES,
   type Finding,
@@ -7,7 +8,7 @@ import {
   type Severity,
 } from '../../health/finding-causes.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
-import { formatDuration, formatRate } from '../data/format.ts';
+import { formatRate } from '../data/format.ts';
 import type { HealthSummary, StatusTone } from '../data/health-summary.ts';
 
 /** The symbol for each severity, so that severity is not shown by color alone. */

@@ -4,10 +4,10 @@
 
 import type { VNode } from 'preact';
 
+import { formatDuration } from '../../base/format.ts';
 import { formatPairs } from '../../health/links.ts';
 import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
-import { formatDuration } from '../data/format.ts';
 import type { LeaderPeriod } from '../data/leader-periods.ts';
 import { toLoadSeries } from '../data/load-series.ts';
 import type { PartitionPeriod } from '../data/partition-history.ts';

@@ -109,7 +109,7 @@ export const bytes: FieldCodec<Uint8Array> = {
   isDefault: (value) => value.length === 0,
   write: (to, value) => to.bytes(value),
   read: (from) => from.bytes(),
-  toJson: (value) => Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64'),
+  toJson: (value) => value.toBase64(),
   fromJson: (json) => {
     if (typeof json === 'string' && BASE64.test(json) && json.length % 4 === 0) {
       return Buffer.from(json, 'base64');

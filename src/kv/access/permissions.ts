@@ -60,14 +60,12 @@ type RoleKeys = Readonly<Record<KeyPermission, KeyRangeSet>>;
 const keysByRole = new WeakMap<Role, RoleKeys>();
 
 function keysOf(role: Role): RoleKeys {
-  const known = keysByRole.get(role);
-  if (known !== undefined) return known;
-  const grants = [...role.values()].filter((grant) => 'keys' in grant);
-  const except = (other: KeyPermission): KeyRangeSet =>
-    new KeyRangeSet(grants.filter(({ permission }) => permission !== other).map(({ keys }) => keys));
-  const merged = { read: except('write'), write: except('read') };
-  keysByRole.set(role, merged);
-  return merged;
+  return keysByRole.getOrInsertComputed(role, () => {
+    const grants = [...role.values()].filter((grant) => 'keys' in grant);
+    const except = (other: KeyPermission): KeyRangeSet =>
+      new KeyRangeSet(grants.filter(({ permission }) => permission !== other).map(({ keys }) => keys));
+    return { read: except('write'), write: except('read') };
+  });
 }
 
 /**

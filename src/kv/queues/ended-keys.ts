@@ -35,8 +35,7 @@ function* moveJobsAndRemove(
     yield* records.order.sortIncrementally();
     yield;
     const { dir, id } = key;
-    const queue = queues.get(key.queue) ?? new StoredQueue(state, key.queue);
-    queues.set(key.queue, queue);
+    const queue = queues.getOrInsertComputed(key.queue, () => new StoredQueue(state, key.queue));
     // Workers often die together, so waking only the next one could take as long again for each of them.
     if (dir === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
     if (dir === 'dedup' && queue.isInDedupWindow(id)) queue.endDedupWindow(id);

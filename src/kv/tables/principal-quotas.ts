@@ -72,11 +72,12 @@ export class PrincipalQuotas {
    * row.
    */
   add(principal: Principal): QuotaUsage {
-    let share = this.#shares.get(principal);
-    if (share === undefined) {
-      share = { principal, hash: hashPrincipal(principal), rows: 0, bytes: 0 };
-      this.#shares.set(principal, share);
-    }
+    const share = this.#shares.getOrInsertComputed(principal, () => ({
+      principal,
+      hash: hashPrincipal(principal),
+      rows: 0,
+      bytes: 0,
+    }));
     share.rows += 1;
     this.#rows += 1;
     return share;

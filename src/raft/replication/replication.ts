@@ -152,9 +152,9 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
     }
     return null;
   }
-  const batch = batches.get(nextIndex) ?? toEntryBatch(log.slice(nextIndex, log.lastIndex, maxBytes));
-  batches.set(nextIndex, batch);
-  return batch;
+  return batches.getOrInsertComputed(nextIndex, () =>
+    toEntryBatch(log.slice(nextIndex, log.lastIndex, maxBytes)),
+  );
 }
 
 function toEntryBatch(entries: readonly Entry[]): EntryBatch {

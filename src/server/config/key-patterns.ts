@@ -12,6 +12,8 @@ import { isUtf8 } from 'node:buffer';
 
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { keyAfter, latin1ToBytes, type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
+import { tryDecodeBase64 } from '../../wire/bytes/json-bytes.ts';
+import { encoder } from '../../wire/bytes/text-coders.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 
 const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
@@ -50,10 +52,7 @@ export function parsePattern(text: string): { readonly key: Bytes; readonly isPr
 }
 
 function parseKey(name: string): Bytes | null {
-  if (name.startsWith(BASE64)) {
-    const bytes = Buffer.from(name.slice(BASE64.length), 'base64');
-    return `${BASE64}${bytes.toString('base64')}` === name ? new Uint8Array(bytes) : null;
-  }
+  if (name.startsWith(BASE64)) return tryDecodeBase64(name.slice(BASE64.length));
   if (!name.startsWith('"')) return encoder.encode(name);
   try {
     return encoder.encode(String(JSON.parse(name)));
@@ -61,8 +60,6 @@ function parseKey(name: string): Bytes | null {
     return null;
   }
 }
-
-const encoder = new TextEncoder();
 
 /** Formats a key range in the syntax of `parseKeyRange`. Keys longer than `maxLength` are truncated. */
 export function formatKeyRange({ start, end }: TextRange, maxLength = MAX_SHOWN_LENGTH): string {
@@ -75,9 +72,7 @@ export function formatKeyRange({ start, end }: TextRange, maxLength = MAX_SHOWN_
 }
 
 function formatKey(key: Bytes, maxLength: number, isPlain = needsNoQuotes): string {
-  const text = isUtf8(key)
-    ? Buffer.from(key).toString('utf8')
-    : `${BASE64}${Buffer.from(key).toString('base64')}`;
+  const text = isUtf8(key) ? Buffer.from(key).toString('utf8') : `${BASE64}${key.toBase64()}`;
   const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text.slice(0, maxLength));
   return word.length <= maxLength ? word : `${word.slice(0, maxLength)}…`;
 }

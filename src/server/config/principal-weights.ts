@@ -2,7 +2,8 @@
 import { isIP } from 'node:net';
 
 import type { ClientPrincipal, Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import { addressPrincipal, isPrincipal } from '../../wire/names/principals.ts';
+import { addressPrincipal } from '../../wire/names/client-address.ts';
+import { isPrincipal } from '../../wire/names/principals.ts';
 import { integer, type SettingKind } from './setting-kinds.ts';
 
 /**

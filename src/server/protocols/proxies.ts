@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 
-import { unmapIpv4 } from '../../wire/names/networks.ts';
+import { unmapIpv4 } from '../../wire/names/client-address.ts';
 
 type ProxiedRequest = Pick<IncomingMessage, 'headers' | 'socket'>;
 

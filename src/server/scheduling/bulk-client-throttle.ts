@@ -102,9 +102,7 @@ export class BulkClientThrottle {
   };
 
   #usageOf(principal: Principal): WindowUsage {
-    const usage = this.#usage.get(principal) ?? { frames: 0, backlogMs: 0 };
-    this.#usage.set(principal, usage);
-    return usage;
+    return this.#usage.getOrInsertComputed(principal, () => ({ frames: 0, backlogMs: 0 }));
   }
 
   #closeWindowIfDue(endsAt: Millis): void {

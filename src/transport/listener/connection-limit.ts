@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 
 import type { Clock } from '../../base/clock.ts';
-import { ipv4AddressOrIpv6Prefix } from '../../wire/names/networks.ts';
+import { ipv4AddressOrIpv6Prefix } from '../../wire/names/client-address.ts';
 
 interface TrackedConnection {
   readonly network: string;
@@ -47,9 +47,8 @@ export class ConnectionLimit {
   add(socket: Socket): Socket | null {
     if (this.#connections.has(socket)) return null;
     const network = ipv4AddressOrIpv6Prefix(socket.remoteAddress ?? '');
-    const neighbors = (this.#byNetwork.get(network) ?? new Set()).add(socket);
+    const neighbors = this.#byNetwork.getOrInsertComputed(network, () => new Set()).add(socket);
     this.#connections.set(socket, { network, at: this.#clock.now() });
-    this.#byNetwork.set(network, neighbors);
     if (this.size <= this.#max) return null;
     const largest = this.#busiestNetwork();
     const [oldest = socket] = largest;

@@ -27,7 +27,7 @@ export function groupAddressesByPeer(
   peers: readonly PeerEndpoint[],
 ): ReadonlyMap<string, readonly Endpoint[]> {
   const found = new Map<string, Endpoint[]>();
-  for (const { id, address } of peers) found.set(id, [...(found.get(id) ?? []), address]);
+  for (const { id, address } of peers) found.getOrInsert(id, []).push(address);
   return found;
 }
 

@@ -2,6 +2,8 @@
  * Reads text that people or their tools have written: settings, rules, certificates, secrets, transactions
  * and keys.
  */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+
 import { lenientDecoder, strictDecoder } from './text-coders.ts';
 
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
@@ -10,9 +12,8 @@ export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
  * Returns the encoding of a file that begins with `head`. UTF-16 needs a byte order mark, as PowerShell
  * writes it.
  */
-export function detectEncoding([first, second]: Uint8Array): TextEncoding {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
+export function encodingOf(head: Uint8Array): TextEncoding {
+  return getBOMEncoding(head) ?? 'utf-8';
 }
 
 /**
@@ -20,10 +21,7 @@ export function detectEncoding([first, second]: Uint8Array): TextEncoding {
  * end with `\n`. Returns null if the bytes are not text: a replaced character would silently change a key or
  * a password.
  */
-export function decodeTextFile(
-  bytes: Uint8Array,
-  encoding: TextEncoding = detectEncoding(bytes),
-): string | null {
+export function decodeTextFile(bytes: Uint8Array, encoding: TextEncoding = encodingOf(bytes)): string | null {
   try {
     const decoder = encoding === 'utf-8' ? strictDecoder : new TextDecoder(encoding, { fatal: true });
     const text = decoder.decode(bytes);

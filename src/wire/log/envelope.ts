@@ -140,8 +140,7 @@ function indexSenders(requests: readonly Sender[]): {
     const { principal, credential } = request;
     if (last?.principal !== principal || last.credential !== credential) {
       const text = senderText(request);
-      last = senders.get(text) ?? { principal, credential, number: senders.size };
-      senders.set(text, last);
+      last = senders.getOrInsert(text, { principal, credential, number: senders.size });
     }
     numbers.push(last.number);
   }

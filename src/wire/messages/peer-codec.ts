@@ -73,11 +73,7 @@ const entries: Shape<readonly Entry[]> = {
 const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
 
 function encodeEntriesCached(slice: readonly Entry[]): Uint8Array {
-  const known = encodedSlices.get(slice);
-  if (known !== undefined) return known;
-  const encoded = encodeEntries(slice);
-  encodedSlices.set(slice, encoded);
-  return encoded;
+  return encodedSlices.getOrInsertComputed(slice, encodeEntries);
 }
 
 const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevLogIndex: count, hint: position });

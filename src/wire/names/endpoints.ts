@@ -103,11 +103,11 @@ export function describeFailures(
   failures: readonly (readonly [address: string, reason: string])[],
   separator = ': ',
 ): string {
-  const addresses = new Map<string, readonly string[]>();
+  const addresses = new Map<string, string[]>();
   for (const [address, text] of failures) {
     // Node.js puts the address or host into its messages too: `connect ECONNREFUSED 127.0.0.1:7400`.
     const reason = text.replace(` ${address}`, '').replace(/^(getaddrinfo \w+) .*/u, '$1');
-    addresses.set(reason, [...(addresses.get(reason) ?? []), address]);
+    addresses.getOrInsert(reason, []).push(address);
   }
   return [...addresses].map(([reason, all]) => all.join(', ') + separator + reason).join('; ');
 }

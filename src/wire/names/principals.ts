@@ -5,7 +5,6 @@
  */
 import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import { encoder } from '../bytes/text-coders.ts';
-import { ipv4AddressOrIpv6Prefix } from './networks.ts';
 
 /**
  * Maximum length of a client identity such as `user:app`, in characters; longer names are truncated. Any
@@ -17,12 +16,6 @@ const PRINCIPAL = /^(?:user|address):[!-~]*$/u;
 
 export function userPrincipal(name: string): ClientPrincipal {
   return `user:${percentEncode(name)}`;
-}
-
-/** Returns the identity of a client that has no login. `::1` gets the same identity as `127.0.0.1`. */
-export function addressPrincipal(address: string): ClientPrincipal {
-  const network = ipv4AddressOrIpv6Prefix(address);
-  return `address:${network === '::1' ? '127.0.0.1' : percentEncode(network)}`;
 }
 
 export function isPrincipal(text: string): text is Principal {

@@ -3,7 +3,7 @@
  * after its own parser has rejected the file, so a wrong guess never rejects a valid one.
  */
 import { shellQuote } from '../bytes/printable.ts';
-import { detectEncoding } from '../bytes/text-file.ts';
+import { encodingOf } from '../bytes/text-file.ts';
 import { invalidArgumentError, QuorateError } from '../errors.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
@@ -149,8 +149,8 @@ export function rejectWrongFileKind(bytes: Uint8Array, name: string, { kind, cod
 }
 
 function kindOf(head: Uint8Array): FileKind | undefined {
-  const hex = Array.from(head, (byte) => byte.toString(16).padStart(2, '0')).join('');
-  const text = new TextDecoder(detectEncoding(head)).decode(head);
+  const hex = head.toHex();
+  const text = new TextDecoder(encodingOf(head)).decode(head);
   return Object.values<FileKind>(KINDS).find(({ begins }) =>
     'hex' in begins ? begins.hex.test(hex) : begins.text.test(text),
   );

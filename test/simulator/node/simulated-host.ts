@@ -21,8 +21,8 @@ import type {
   ScrubSchedule,
 } from '../../../src/server/runtime/host/node-host.ts';
 import { type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
+import { addressPrincipal } from '../../../src/wire/names/client-address.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import { addressPrincipal } from '../../../src/wire/names/principals.ts';
 import type { VersionRange } from '../../../src/wire/versions.ts';
 import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
 import type { Observation } from '../invariants/model/invariant.ts';

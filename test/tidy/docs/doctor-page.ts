@@ -1,6 +1,6 @@
 import { INCIDENT_THRESHOLD_MS } from '../../../src/admin/incidents.ts';
+import { formatDuration } from '../../../src/base/format.ts';
 import { FINDING_CAUSES } from '../../../src/health/finding-causes.ts';
-import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from './markdown-table.ts';
 

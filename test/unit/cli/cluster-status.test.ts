@@ -101,7 +101,7 @@ describe('the status of a cluster', () => {
   test('shows the amount of values in memory and on disk', async () => {
     const values = { memoryBytes: 1_024 * MIB, coldBytes: 2.5 * 1_024 * MIB };
     const states = [{}, { values }, { values: { memoryBytes: 2_000, coldBytes: 0 } }];
-    expect(await column(7, ...states)).toEqual(['VALUES', '3 MiB', '1.0 GiB + 2.5 GiB on disk', '1 KiB']);
+    expect(await column(7, ...states)).toEqual(['VALUES', '3 MiB', '1 GiB + 2.5 GiB on disk', '1.9 KiB']);
   });
 
   test('shows corruption that a node has found on its disk', () => {

@@ -702,7 +702,7 @@ test.each([
 });
 
 test.each([
-  ['memory', /1\.5 GiB of 2\.0 GiB heap in use\)\. Add memory, or delete keys/u],
+  ['memory', /1\.5 GiB of 2 GiB heap in use\)\. Add memory, or delete keys/u],
   ['v8', /Restart with NODE_OPTIONS=--max-old-space-size=65536/u],
 ])('the advice for a full heap that is limited by %s raises that limit', (limitedBy, advice) => {
   const heap = { liveBytes: 1_540 * MIB, limitBytes: 2_048 * MIB, limitedBy };

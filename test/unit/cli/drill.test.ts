@@ -6,7 +6,7 @@ import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
 import { longestGapBefore, measureClientImpact } from '../../../src/cli/drill/client-impact.ts';
 import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
 import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
-import { formatCoarseDuration, printFailureHistory } from '../../../src/cli/drill/print-results.ts';
+import { printFailureHistory } from '../../../src/cli/drill/print-results.ts';
 import { drillRejectionReason, requireLeaderForDrill } from '../../../src/cli/drill/run-drill.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
@@ -183,17 +183,6 @@ test.each(['table', 'raw'] as const)(
     expect(io.captured.out()).not.toContain('\u001b');
   },
 );
-
-test.each([
-  [0, '0 seconds'],
-  [1_000, '1 second'],
-  [119_000, '119 seconds'],
-  [120_000, '2 minutes'],
-  [47 * 3_600_000, '47 hours'],
-  [95 * 86_400_000, '95 days'],
-])('%i ms are printed as %s', (ms, words) => {
-  expect(formatCoarseDuration(ms)).toBe(words);
-});
 
 function status(id: string, but: Partial<NodeStatus>): NodeStatus {
   return knownStatus(id, { term: 3, commitIndex: 9_000, appliedIndex: 9_000, ...but });

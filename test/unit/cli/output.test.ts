@@ -2,13 +2,14 @@ import { Readable } from 'node:stream';
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 
-import { bytesToJson, bytesToPrintableText } from '../../../src/cli/terminal/bytes-to-text.ts';
+import { bytesToPrintableText } from '../../../src/cli/terminal/bytes-to-text.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
 import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts';
 import { formatError } from '../../../src/cli/terminal/format-error.ts';
 import type { OutputFormat, OutputRow } from '../../../src/cli/terminal/output.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { columnWidths, formatTableRow } from '../../../src/cli/terminal/table.ts';
+import { bytesToJson } from '../../../src/wire/bytes/json-bytes.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import { ERROR_CODES, QuorateError } from '../../../src/wire/errors.ts';
 import { fakeIo } from './fake-io.ts';

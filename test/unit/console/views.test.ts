@@ -1,13 +1,7 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, test } from 'vitest';
 
-import {
-  formatBytes,
-  formatDuration,
-  formatList,
-  formatMilliseconds,
-  roundUpToAxisLimit,
-} from '../../../src/console/data/format.ts';
+import { roundUpToAxisLimit } from '../../../src/console/data/format.ts';
 import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
 import { SummaryView } from '../../../src/console/views/summary-view.tsx';
@@ -110,22 +104,6 @@ test('the timeline spans one to five minutes depending on the age of the cluster
   expect(buildTimeline(past, [], 0).span).toEqual({ from: -63_200, to: -3_200 });
 });
 
-test('numbers are formatted for people', () => {
-  expect([0, 59_999, 60_000, 252_000, 7_200_000, 90_000_000].map(formatDuration)).toEqual([
-    '0 s',
-    '59 s',
-    '1 min',
-    '4 min 12 s',
-    '2 h',
-    '1 d 1 h',
-  ]);
-  expect([1, 999, 1_000, 2_500].map(formatMilliseconds)).toEqual(['1 ms', '999 ms', '1 s', '2.5 s']);
-  expect([0, 1_023, 1_536, 80 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '1023 B', '1.5 KiB', '80 GiB']);
-  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(formatList)).toEqual([
-    '',
-    'a',
-    'a and b',
-    'a, b and c',
-  ]);
+test('the limit of an axis is 1, 2 or 5 times a power of ten', () => {
   expect([0, 10, 11, 21, 51, 1_200].map(roundUpToAxisLimit)).toEqual([10, 10, 20, 50, 100, 2_000]);
 });

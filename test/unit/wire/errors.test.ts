@@ -1,7 +1,9 @@
+import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 
 import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
+import { messageOf } from '../../../src/wire/thrown.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
 /** Programs compare these names, so they must not change. */
@@ -143,4 +145,10 @@ describe('the error for a rejection by the state machine', () => {
 it('an error from a node keeps its code, message, outcome and details at the client', () => {
   const { code, message, outcome, details } = SERVER_MESSAGES.failed;
   expect(errorFromFailedMessage(SERVER_MESSAGES.failed)).toMatchObject({ code, message, outcome, details });
+});
+
+it('errors of another realm and errors that only inherit from Error are recognized', () => {
+  const inheriting = Object.assign(Object.create(Error.prototype), { message: 'inherits' });
+  const errors = [runInNewContext('new Error("foreign")'), inheriting, { message: 'plain' }];
+  expect(errors.map(messageOf)).toEqual(['foreign', 'inherits', '[object Object]']);
 });

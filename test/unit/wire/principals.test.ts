@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { addressPrincipal, isPrincipal, userPrincipal } from '../../../src/wire/names/principals.ts';
+import { addressPrincipal } from '../../../src/wire/names/client-address.ts';
+import { isPrincipal, userPrincipal } from '../../../src/wire/names/principals.ts';
 
 test('the identity of a principal contains its kind, so a user named node is not a node', () => {
   expect(userPrincipal('node')).toBe('user:node');
@@ -14,6 +15,7 @@ test.each([
   ['2001:DB8::7', 'address:2001:db8:0:0::/64'],
   ['2001:db8:1:2:3:4:5:6', 'address:2001:db8:1:2::/64'],
   ['2001:db8:1:2:ffff::', 'address:2001:db8:1:2::/64'],
+  ['2001:0db8:0001:0002::6', 'address:2001:db8:1:2::/64'],
   ['64:ff9b::10.0.0.7', 'address:64:ff9b:0:0::/64'],
   ['fe80::1%eth0', 'address:fe80::1%25eth0'],
   ['', 'address:'],

@@ -167,9 +167,7 @@ export class SendQueues {
 
   /** Makes a queued write wait until `unblock` is called with its predecessor. */
   block(write: PendingRequest, predecessor: PendingRequest): void {
-    const blocked = this.#blocked.get(predecessor) ?? new PendingRequestQueue();
-    this.#blocked.set(predecessor, blocked);
-    blocked.push(write);
+    this.#blocked.getOrInsertComputed(predecessor, () => new PendingRequestQueue()).push(write);
   }
 
   /** Queues the writes that wait for this one. Call it when it is sent, settles, or releases its number. */

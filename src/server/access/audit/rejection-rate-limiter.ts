@@ -46,11 +46,7 @@ export class RejectionRateLimiter {
 
   #countsFor(rejection: AuditRecord): RejectionCounts {
     const principal = counterKeyFor(rejection.principal, this.#principals);
-    const known = this.#principals.get(principal);
-    if (known !== undefined) return known;
-    const rejections = { recorded: 0, omitted: 0, last: rejection };
-    this.#principals.set(principal, rejections);
-    return rejections;
+    return this.#principals.getOrInsert(principal, { recorded: 0, omitted: 0, last: rejection });
   }
 
   /**

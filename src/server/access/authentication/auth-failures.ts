@@ -2,7 +2,7 @@
  * Counts and audits requests without an accepted credential. Logs them occasionally, and also the requests
  * that were rejected for their `Host` or `Origin`.
  */
-import { addressPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal } from '../../../wire/names/client-address.ts';
 import type { AuditRecord, AuditSink } from '../../runtime/host/audit.ts';
 import type { CredentialKind } from '../../runtime/host/listening.ts';
 import type { Logger } from '../../runtime/host/logger.ts';

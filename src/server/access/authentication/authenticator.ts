@@ -15,7 +15,8 @@ import { type AccessRules, NO_RULES, ROOT } from '../../../kv/access/rules.ts';
 import { type ClientPrincipal, userNameOf } from '../../../kv/contract/principal.ts';
 import type { CertificateCheckResult } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { addressPrincipal, percentEncode, userPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal } from '../../../wire/names/client-address.ts';
+import { percentEncode, userPrincipal } from '../../../wire/names/principals.ts';
 import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type {
   AuthenticationService,
@@ -168,10 +169,10 @@ export class Authenticator implements AuthenticationService {
     const key = await this.#checkPassword(user, password, client);
     if (key === null) return null;
     const { address } = client;
-    const addresses = this.#audited.get(key) ?? new Set();
+    const addresses = this.#audited.getOrInsertComputed(key, () => new Set());
     if (!addresses.has(address)) this.#recordLogin(user, address);
     if (addresses.size === MAX_AUDITED_ADDRESSES) addresses.clear();
-    this.#audited.set(key, addresses.add(address));
+    addresses.add(address);
     return identityOfPassword(user, key.hash, address);
   }
 

@@ -5,7 +5,7 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { addressPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal } from '../../../wire/names/client-address.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 

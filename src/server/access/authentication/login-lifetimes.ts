@@ -84,10 +84,8 @@ export class LoginLifetimes {
   #dueByUser(nowMs: number): ReadonlyMap<bigint, readonly bigint[]> {
     const due = new Map<bigint, bigint[]>();
     for (const { login, expiresAtMs } of this.#unstored.values()) {
-      const ids = due.get(login.userId);
       if (expiresAtMs <= Math.max(nowMs, this.#storedExpiryOf(login))) this.#unstored.delete(login.id);
-      else if (ids === undefined) due.set(login.userId, [login.id]);
-      else ids.push(login.id);
+      else due.getOrInsert(login.userId, []).push(login.id);
     }
     return due;
   }

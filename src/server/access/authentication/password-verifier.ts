@@ -18,7 +18,7 @@ import { createHash, randomBytes } from 'node:crypto';
 
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { addressPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal } from '../../../wire/names/client-address.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 import { HashQueue } from './hash-queue.ts';
@@ -124,9 +124,7 @@ export class PasswordVerifier {
 
   #budgetOf(name: string): AttemptBudget {
     const slot = this.#digest(name).readUInt16BE();
-    const budget = this.#budgets.get(slot) ?? { restoredAt: 0 };
-    this.#budgets.set(slot, budget);
-    return budget;
+    return this.#budgets.getOrInsertComputed(slot, () => ({ restoredAt: 0 }));
   }
 
   #msUntilAttempt({ restoredAt }: AttemptBudget): Millis {

@@ -140,8 +140,7 @@ class Parser implements RulesFile {
 
   #parseUser(words: Words): void {
     const name = takeName(words);
-    const user = this.users.get(name) ?? { roles: new Set() };
-    this.users.set(name, user);
+    const user = this.users.getOrInsertComputed(name, () => ({ roles: new Set() }));
     while (!words.isAtEnd) {
       if (words.skip('password')) {
         user.passwordHash = takePasswordHash(words);
@@ -183,8 +182,7 @@ class Parser implements RulesFile {
   }
 
   #grant(name: string, grants: readonly Grant[]): void {
-    const role = this.roles.get(name) ?? new Map<string, Grant>();
-    this.roles.set(name, role);
+    const role = this.roles.getOrInsertComputed(name, () => new Map<string, Grant>());
     for (const grant of grants) role.set(grantTargetOf(grant), combine(role, grant));
   }
 

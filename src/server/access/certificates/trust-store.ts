@@ -43,11 +43,7 @@ export class TrustStore {
   certificateOf(request: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
     const { socket } = request;
     if (!(socket instanceof TLSSocket)) return { kind: 'none' };
-    const known = this.#checked.get(socket);
-    if (known !== undefined) return known;
-    const checked = this.#check(socket);
-    this.#checked.set(socket, checked);
-    return checked;
+    return this.#checked.getOrInsertComputed(socket, () => this.#check(socket));
   }
 
   #check(socket: TLSSocket): CertificateCheckResult {

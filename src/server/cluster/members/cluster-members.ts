@@ -237,7 +237,7 @@ export class ClusterMembers {
     if (this.#committedMembership === null) return null;
     const members = new Map<string, string[]>();
     for (const id of new Set(this.#memberships.flatMap(membersOf))) {
-      members.set(nodeNameOf(id), [...(members.get(nodeNameOf(id)) ?? []), incarnationOf(id)]);
+      members.getOrInsert(nodeNameOf(id), []).push(incarnationOf(id));
     }
     const peers = [...members.keys()].flatMap((name) => this.#addressesOf(name));
     return { peers, members, level: this.level };

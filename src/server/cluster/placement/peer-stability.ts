@@ -158,9 +158,7 @@ export class PeerStability {
   }
 
   #recordOf(id: MemberId, now: Millis): PeerRecord {
-    const peer = this.#peers.get(id) ?? newRecord(now, { isJoining: true });
-    this.#peers.set(id, peer);
-    return peer;
+    return this.#peers.getOrInsertComputed(id, () => newRecord(now, { isJoining: true }));
   }
 }
 

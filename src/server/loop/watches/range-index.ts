@@ -30,8 +30,7 @@ export class RangeIndex<T> {
 
   add(range: TextRange, item: T): void {
     if (isInMap(range)) {
-      const items = this.#keys.get(range.start) ?? new Set();
-      this.#keys.set(range.start, items.add(item));
+      this.#keys.getOrInsertComputed(range.start, () => new Set()).add(item);
       return;
     }
     this.#ranges = insertItem(this.#ranges, range, item);

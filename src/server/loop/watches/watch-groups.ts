@@ -117,13 +117,10 @@ class ChangesInRange {
   matching(first: number, group: WatchGroup): readonly KeyChange[] {
     const end = this.#endIndexOf(group.range, first);
     const name = `${group.filter} ${first} ${end}`;
-    let matching = this.#lists.get(name);
-    if (matching === undefined) {
+    return this.#lists.getOrInsertComputed(name, () => {
       const some = this.sorted.slice(first, end).filter((change) => passesFilter(group, change));
-      matching = some.toSorted((one, other) => one.position - other.position);
-      this.#lists.set(name, matching);
-    }
-    return matching;
+      return some.toSorted((one, other) => one.position - other.position);
+    });
   }
 
   #endIndexOf({ end }: TextRange, first: number): number {

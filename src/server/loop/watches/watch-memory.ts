@@ -60,12 +60,11 @@ export class WatchMemory {
   }
 
   add({ connection, principal }: RequestOrigin, range: KeyRange): void {
-    const own = this.#connections.get(connection) ?? {
+    const own = this.#connections.getOrInsertComputed(connection, () => ({
       account: this.#budget.open(principal),
       rangeBytes: 0,
       watches: 0,
-    };
-    this.#connections.set(connection, own);
+    }));
     own.rangeBytes += rangeBytesOf(range);
     own.watches += 1;
     this.#budget.reserve(own.account, watchMemoryBytes(rangeBytesOf(range)));

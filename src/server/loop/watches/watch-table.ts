@@ -21,8 +21,7 @@ export class WatchTable {
   }
 
   add(watch: ServerWatch): void {
-    const others = this.#watches.get(watch.connection) ?? new IdMap<RequestId, ServerWatch>();
-    this.#watches.set(watch.connection, others.set(watch.id, watch));
+    this.#watches.getOrInsertComputed(watch.connection, () => new IdMap()).set(watch.id, watch);
     this.#count += 1;
   }
 
@@ -60,11 +59,5 @@ export class WatchTable {
 export function groupByConnection(
   watches: Iterable<ServerWatch>,
 ): ReadonlyMap<ConnectionId, readonly ServerWatch[]> {
-  const groups = new Map<ConnectionId, ServerWatch[]>();
-  for (const watch of watches) {
-    const group = groups.get(watch.connection);
-    if (group === undefined) groups.set(watch.connection, [watch]);
-    else group.push(watch);
-  }
-  return groups;
+  return Map.groupBy(watches, ({ connection }) => connection);
 }

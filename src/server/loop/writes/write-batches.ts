@@ -187,17 +187,8 @@ export function groupIntoForwardBatches(
     mayAffectManyKeys(request.operation)
       ? maxBytes
       : forwardedBytes(request) + (maxBytes * estimateRequestKeyCount(machine, request)) / MAX_BATCH_KEYS;
-  return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
-}
-
-function groupByPrincipal(requests: readonly WriteRequest[]): Iterable<readonly WriteRequest[]> {
-  const groups = new Map<Principal, WriteRequest[]>();
-  for (const request of requests) {
-    const group = groups.get(request.principal);
-    if (group === undefined) groups.set(request.principal, [request]);
-    else group.push(request);
-  }
-  return groups.values();
+  const byPrincipal = Map.groupBy(others, ({ principal }) => principal);
+  return [...byPrincipal.values(), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
 }
 
 /**

@@ -160,7 +160,7 @@ export class StateComparison {
       const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);
       if (reports === undefined) continue;
       const state = `${reports.at.term} ${reports.digest}`;
-      states.set(state, [...(states.get(state) ?? []), voter]);
+      states.getOrInsert(state, []).push(voter);
     }
     return [...states.values()];
   }

@@ -13,6 +13,7 @@
 
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { Cancel, Millis } from '../../../base/clock.ts';
+import { formatList } from '../../../base/format.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
@@ -138,7 +139,7 @@ export class StateGuard {
 
   #onDiverged(index: LogIndex, majority: readonly MemberId[]): void {
     if (this.#runtime === null || this.isQuarantined) return;
-    const reason = `its state at index ${index} differs from that of ${majority.map(nodeNameOf).join(' and ')}`;
+    const reason = `its state at index ${index} differs from that of ${formatList(majority.map(nodeNameOf))}`;
     this.#beginQuarantine(this.#runtime, reason, majority);
     this.#options.onDiverged(reason);
   }

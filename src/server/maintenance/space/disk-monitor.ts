@@ -9,6 +9,7 @@
  * If the first check cannot determine the free space, no further checks are made.
  */
 import type { Cancel } from '../../../base/clock.ts';
+import { formatSize } from '../../../base/format.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
@@ -25,7 +26,6 @@ export const POLL_INTERVAL_MS = 1_000;
  * them report that first.
  */
 const POLLS_BEFORE_STOPPING = 3;
-const MIB = 1_024 * 1_024;
 
 type DiskMonitorSettings = Pick<NodeSettings, 'dataDir' | 'diskReserveBytes'>;
 
@@ -87,7 +87,7 @@ export class DiskMonitor {
   }
 
   get #spaceNeededMessage(): string {
-    return `${formatMebibytes(minFreeBytesToStart(this.#settings.diskReserveBytes))} of free disk space`;
+    return `${formatSize(minFreeBytesToStart(this.#settings.diskReserveBytes))} of free disk space`;
   }
 
   /**
@@ -162,12 +162,8 @@ export class DiskMonitor {
     const leaves = isNearly && this.#node.shortages()?.hasQuorumWithoutSelf === true;
     this.#nearlyFullPolls = leaves ? this.#nearlyFullPolls + 1 : 0;
     if (this.#nearlyFullPolls < POLLS_BEFORE_STOPPING) return;
-    const message = `only ${formatMebibytes(freeBytes)} of disk space left: stopping this node before the disk fills up; other nodes keep running`;
+    const message = `only ${formatSize(freeBytes)} of disk space left: stopping this node before the disk fills up; other nodes keep running`;
     const hint = `free up space and restart the node; it resumes once it has ${this.#spaceNeededMessage}`;
     this.#node.fail(errorWithHint('IO_FAILED', message, hint, { outcome: 'not-applied' }));
   }
-}
-
-function formatMebibytes(bytes: number): string {
-  return `${Math.floor(bytes / MIB)} MiB`;
 }

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 
 import type { Bytes, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
+import { type Base64Json, toBase64Json } from '../../../wire/bytes/json-bytes.ts';
 import type { ResponseBody } from './bodies.ts';
 
 /**
@@ -31,10 +32,9 @@ function* splitValue(value: Bytes): Generator<Uint8Array> {
   for (let at = 0; at < value.length; at += VALUE_PART_BYTES) yield value.subarray(at, at + VALUE_PART_BYTES);
 }
 
-/** Converts bytes to a JSON value: a string if they are valid UTF-8, otherwise `{ "b64": … }`. */
-export function bytesJson(bytes: Bytes): string | { readonly b64: string } {
-  const buffer = asBuffer(bytes);
-  return isUtf8(buffer) ? buffer.toString('utf8') : { b64: buffer.toString('base64') };
+/** Like `bytesToJson`, but without an exception for each binary value, which would take 4 µs. */
+export function bytesJson(bytes: Bytes): string | Base64Json {
+  return isUtf8(bytes) ? asBuffer(bytes).toString('utf8') : toBase64Json(bytes);
 }
 
 /** Joins strings into buffers of at least `PART_BYTES`; only the last buffer may be shorter. */

@@ -142,7 +142,7 @@ export class BackupFile implements AsyncDisposable {
     for await (const { what, offset } of this.#findCorruption(onIntactChunk)) {
       found.push(`${what} (at byte ${offset})`);
     }
-    if (found.length > 0) throw corruptBackupError(this.path, `is corrupt: ${formatList(found)}`);
+    if (found.length > 0) throw corruptBackupError(this.path, `is corrupt: ${describeCorruption(found)}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -152,7 +152,7 @@ export class BackupFile implements AsyncDisposable {
 
 const MAX_LISTED = 10;
 
-function formatList(corruption: readonly string[]): string {
+function describeCorruption(corruption: readonly string[]): string {
   const rest = corruption.length - MAX_LISTED;
   return [...corruption.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
 }

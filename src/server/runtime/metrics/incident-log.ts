@@ -41,9 +41,7 @@ export class IncidentLog {
 
   #seriesOf(kind: IncidentKind, peer: string | null = null): Series {
     const key = `${kind} ${peer ?? ''}`;
-    const series = this.#series.get(key) ?? { kind, peer, incidents: [] };
-    this.#series.set(key, series);
-    return series;
+    return this.#series.getOrInsertComputed(key, () => ({ kind, peer, incidents: [] }));
   }
 
   /** Leaves out times in the future, which come from a wall clock that was wrong. */

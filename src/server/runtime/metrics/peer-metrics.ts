@@ -73,10 +73,6 @@ export class PeerMetrics {
   }
 
   #countersOf(name: string): PeerCounters {
-    const known = this.#peers.get(name);
-    if (known !== undefined) return known;
-    const counters = { unsentMessages: 0, roundTrips: new Histogram() };
-    this.#peers.set(name, counters);
-    return counters;
+    return this.#peers.getOrInsertComputed(name, () => ({ unsentMessages: 0, roundTrips: new Histogram() }));
   }
 }

@@ -4,7 +4,7 @@
  * not simulated.
  */
 import { QuorateError } from '../../../../src/wire/errors.ts';
-import { addressPrincipal } from '../../../../src/wire/names/principals.ts';
+import { addressPrincipal } from '../../../../src/wire/names/client-address.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';

@@ -1,6 +1,7 @@
 /** Chooses the identity (user or address) with which a simulated client machine connects to nodes. */
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
-import { addressPrincipal, userPrincipal } from '../../../../src/wire/names/principals.ts';
+import { addressPrincipal } from '../../../../src/wire/names/client-address.ts';
+import { userPrincipal } from '../../../../src/wire/names/principals.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
 const ADDRESSES = 3;

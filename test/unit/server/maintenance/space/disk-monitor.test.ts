@@ -127,7 +127,7 @@ describe('a node whose disk is nearly full', () => {
     expect(one.failures).toEqual([]);
     one.lookAt(nearly);
     expect(one.failures).toMatchObject([{ code: 'IO_FAILED', outcome: 'not-applied' }]);
-    expect(one.failures[0]?.message).toContain('only 7 MiB of disk space left');
+    expect(one.failures[0]?.message).toContain('only 7.9 MiB of disk space left');
     expect(one.failures[0]?.details.hint).toContain('resumes once it has 16 MiB');
   });
 
