@@ -10,8 +10,11 @@ export interface SourceFile {
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 const SKIPPED_DIRECTORIES = new Set(['.git', 'node_modules', 'dist', 'coverage', 'tmp', '.temp']);
-/** The output of documented commands. Source directories elsewhere have the same names. */
-const SKIPPED_PATHS = new Set(['release', 'data']);
+/**
+ * The output of documented commands, whose names source directories elsewhere have too. In a Git worktree,
+ * `.git` is a file, and a copy of it would make Git commands in the copy change this repository.
+ */
+const SKIPPED_PATHS = new Set(['release', 'data', '.git']);
 const TEXT_EXTENSIONS = new Set(
   '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );
