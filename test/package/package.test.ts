@@ -106,7 +106,7 @@ test('the list of packages of a release contains dependencies and bundled packag
   const bundled = Object.keys(record(devDependencies)).filter((name) => licenses.includes(`${name} `));
   // A package that reads the input of clients belongs into `dependencies`, where a user's `npm audit` sees
   // it.
-  expect(bundled).toEqual(['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'shlex', 'uplot']);
+  expect(bundled).toEqual(['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'asn1js', 'shlex', 'uplot']);
   expect([...Object.keys(record(dependencies)), ...bundled].filter((name) => !names.has(name))).toEqual([]);
   expect(['vitest', 'typescript', 'esbuild'].filter((name) => names.has(name))).toEqual([]);
 });

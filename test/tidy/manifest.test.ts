@@ -1,3 +1,7 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { MIN_NODEJS_MAJOR } from '../../src/base/nodejs-version.ts';
@@ -26,6 +30,14 @@ test('the lockfile is that of this package.json', () => {
   expect(root['devDependencies']).toEqual(manifest['devDependencies']);
 });
 
+/** Yarn builds a dependency from Git after `npm install --legacy-peer-deps`, which leaves peers out. */
+test('package.json lists every package that is otherwise installed only as a peer', () => {
+  const peers = Object.entries(record(lock['packages'])).filter(
+    ([, entry]) => record(entry)['peer'] === true,
+  );
+  expect(peers.map(([location]) => location)).toEqual([]);
+});
+
 test('the documentation site has exact versions and a portable lockfile too', () => {
   const siteLock = record(JSON.parse(readText('docs/package-lock.json')));
   expect(loosePins(record(JSON.parse(readText('docs/package.json'))))).toEqual([]);
@@ -43,9 +55,27 @@ test('the package says what it needs', () => {
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 
-test('nothing runs at install time', () => {
+test('nothing runs when the packed package is installed', () => {
   const scripts = Object.keys(record(manifest['scripts']));
-  expect(scripts.filter((name) => /^(?:pre|post)?install$|^prepare$/u.test(name))).toEqual([]);
+  expect(scripts.filter((name) => /^(?:pre|post)?install$/u.test(name))).toEqual([]);
+});
+
+/** npm sets `npm_package_resolved` for the scripts of a dependency, and not for those of the project. */
+test.each([
+  ['builds a dependency from Git', { resolved: '/clone', directory: 'src', builds: true }],
+  ['does not build during npm ci in a clone', { resolved: undefined, directory: 'src', builds: false }],
+  ['does not build a package without sources', { resolved: '/package', directory: 'dist', builds: false }],
+])('prepare %s', (_, { resolved, directory, builds }) => {
+  using root = mkdtempDisposableSync(path.join(tmpdir(), 'quorate-prepare-'));
+  for (const name of [directory, 'scripts/build']) mkdirSync(path.join(root.path, name), { recursive: true });
+  writeFileSync(path.join(root.path, 'scripts/build/build.ts'), 'process.exit(7);');
+  const { status } = spawnSync(String(record(manifest['scripts'])['prepare']), {
+    shell: true,
+    cwd: root.path,
+    env: { ...process.env, npm_package_resolved: resolved },
+  });
+  // A failed build must fail the installation, so `prepare` passes its exit code on.
+  expect(status).toBe(builds ? 7 : 0);
 });
 
 test('no page or workflow runs the install scripts of the dependencies', () => {
