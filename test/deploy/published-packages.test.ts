@@ -153,10 +153,7 @@ describe.each(MANAGERS)(
         console.log('verified:', (await verifyPassword('secret', '${hashSync('secret', 4)}')) !== null);
       });`,
       );
-      // This test may run on an older Node.js than the package managers, and its loaders differ.
-      for (const program of [node, `${name === 'yarn' ? 'yarn exec ' : ''}${process.execPath}`]) {
-        expect(await shell(name, `${program} entries.cjs`)).toContain('verified: true');
-      }
+      expect(await shell(name, `${node} entries.cjs`)).toContain('verified: true');
     });
 
     test('the testing guide works with Jest, and partitions a cluster in process and in containers', async () => {

@@ -75,6 +75,11 @@ test.each([
     'cannot run on this host',
   ],
   [
+    'requires a later Node.js',
+    `cp -a next later; sed -i 's/"node": ">=.*"/"node": ">=99"/' later/*/package.json; tar -c -C later $(ls later) | gzip -1`,
+    'Node.js 99 or later is required',
+  ],
+  [
     'has the running version with other files',
     `tar -c --exclude docs quorate-${OLD} | gzip -1`,
     'with different files',
