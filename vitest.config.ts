@@ -15,9 +15,6 @@ delete process.env['NODE_USE_ENV_PROXY'];
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
 const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? (process.platform === 'linux' ? [] : ['linux']);
 const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
-/** Without this cache, each project would transform the sources again. It is deleted with the outcomes. */
-const MODULE_CACHE =
-  OUTCOMES_FILE === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: `${OUTCOMES_FILE}.modules` };
 
 /**
  * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS,
@@ -56,9 +53,6 @@ function projectsOf(tier: Tier) {
   const joined = SHORT ? tier.shortGroup : undefined;
   const test = {
     name,
-    // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests
-    // import.
-    alias: { 'quorate-kv': path.join(import.meta.dirname, 'src/client/index.ts') },
     include: [`${directoryOf(tier)}/**/*.test.ts`],
     exclude: [...nested, ...(SHORT ? filesOf(tier, ONLY_LONG) : [])],
     tags: [
@@ -70,7 +64,6 @@ function projectsOf(tier: Tier) {
     fileParallelism: tier.parallel || joined !== undefined,
     // Of the tests that say so: each keeps a core busy.
     maxConcurrency: 2,
-    experimental: MODULE_CACHE,
     sequence: { groupOrder: joined ?? tier.group },
     env: WITHOUT_EXTRA_CAS.includes(name) ? { NODE_EXTRA_CA_CERTS: '' } : {},
     globalSetup: tier.group < FIRST_GROUP_WITH_BUILD ? [] : './test/support/suite/build-setup.ts',
@@ -102,7 +95,9 @@ export default defineConfig({
     // A worker often waits for timers, disks and processes. A third one uses that time, where no times are
     // judged.
     maxWorkers: SHORT ? 3 : 2,
-    experimental: MODULE_CACHE,
+    // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests
+    // import.
+    alias: { 'quorate-kv': path.join(import.meta.dirname, 'src/client/index.ts') },
     // `vitest --watch` still watches. Without this, so would `npm run test:unit` on a terminal.
     watch: false,
     coverage: { provider: 'v8', include: ['src/**/*.{ts,tsx}'], reporter: ['json-summary', 'html'] },

@@ -140,7 +140,7 @@ test('every protocol allows exactly the requests that the rules allow', async ()
   };
 
   const outcomes = new Set<string>();
-  const property = fc.asyncProperty(fc.array(grant, { minLength: 1, maxLength: 4 }), async (grants) => {
+  const property = fc.property(fc.array(grant, { minLength: 1, maxLength: 4 }), async (grants) => {
     await access(
       `user app ${grants.map(({ permission, keys: { text } }) => `${permission} ${text}`).join(' ')}`,
       'apply',

@@ -437,7 +437,7 @@ test('responses that differ from etcd', async () => {
 test('generated questions', async () => {
   await fill();
   await both.ask(GRANT, { TTL: 1_000, ID: 7n });
-  for (const question of sample(anyEtcdCall(revision), { numRuns: 250, seed: 38 })) {
+  for (const question of await sample(anyEtcdCall(revision), { numRuns: 250, seed: 38 })) {
     // A transaction with several flaws may be rejected for another one.
     await question((rpc, request) => both.ask(rpc, request, { anyError: rpc.path === TXN.path }));
   }

@@ -21,8 +21,8 @@ const step = fc.record({
   chosen: fc.option(fc.maxSafeNat(), { freq: 12 }),
 });
 
-test('a SequenceMap returns the same as a Map after any operations, and iterates in numerical order', () => {
-  fc.assert(
+test('a SequenceMap returns the same as a Map after any operations, and iterates in numerical order', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 2_000, size: 'max' }), (steps) => {
       const map = new SequenceMap<Item>();
       const model = new Map<number, Item>();

@@ -47,11 +47,11 @@ const event = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('abort' as const), request: fc.nat(50) }) },
 );
 
-test('under any node and network faults, each request settles once in time, no write is sent twice, and limits hold', () => {
+test('under any node and network faults, each request settles once in time, no write is sent twice, and limits hold', async () => {
   let sent = 0;
   let settled = 0;
   let again = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(event, { minLength: 20, maxLength: 120 }),
       fc.integer({ min: 1, max: 4 }),

@@ -82,7 +82,7 @@ class WaitQueue {
 
 test('while clients request a lock, give up and die, the first in the queue holds it, and no keys remain at the end', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 25 }), async (steps) => {
       await using store = await StoreNode.start();
       await using db = await connect(store.node.url);
       const waitQueue = new WaitQueue(db, store);

@@ -28,9 +28,9 @@ const weighted: readonly (readonly [number, fc.Arbitrary<Event>])[] = [
 ];
 
 // Guarantees: WRITE-5
-test('writes of one key keep their order, and none is left waiting when the cluster is healthy again', () => {
+test('writes of one key keep their order, and none is left waiting when the cluster is healthy again', async () => {
   let applied = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(...weighted.map(([weight, arbitrary]) => ({ weight, arbitrary }))), {
         minLength: 10,

@@ -142,10 +142,10 @@ class Run {
   }
 }
 
-test('a watch receives the whole history despite all faults: without gaps or repetitions, and with complete revisions', () => {
+test('a watch receives the whole history despite all faults: without gaps or repetitions, and with complete revisions', async () => {
   let attachments = 0;
   let told = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(0, 0, 0, 1, 1, 3, 9), { minLength: 5, maxLength: 40 }),
       fc.integer({ min: 1, max: 5 }),

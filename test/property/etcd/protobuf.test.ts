@@ -32,9 +32,9 @@ function isMessage(type: MessageType<unknown>, data: Uint8Array): boolean {
   return true;
 }
 
-test('any bytes are decoded to a message or rejected as malformed', () => {
+test('any bytes are decoded to a message or rejected as malformed', async () => {
   let messages = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...TYPES), fc.uint8Array({ maxLength: 60 }), (type, data) => {
       if (isMessage(type, data)) messages += 1;
     }),
@@ -43,8 +43,8 @@ test('any bytes are decoded to a message or rejected as malformed', () => {
   expect(messages).toBeGreaterThan(0);
 });
 
-test('a transaction is unchanged by encoding and decoding, and a corrupt one is decoded or rejected', () => {
-  fc.assert(
+test('a transaction is unchanged by encoding and decoding, and a corrupt one is decoded or rejected', async () => {
+  await fc.assert(
     fc.property(anyRequests(100).txn, corruptions, (txn, list) => {
       const data = TxnRequest.encode(txn);
       expect(isMessage(TxnRequest, data)).toBe(true);

@@ -50,12 +50,12 @@ function expectExactTotals(table: AccessTable): void {
   expect(table.current.bytes).toBe(encodeChanges(diffRules(NO_RULES, table.current.rules)).length);
 }
 
-test('after any accepted and rejected changes, digest and size are those of the same rules built from none', () => {
+test('after any accepted and rejected changes, digest and size are those of the same rules built from none', async () => {
   const lists = fc.array(fc.array(anyChange, { minLength: 1, maxLength: 2 }), {
     minLength: 150,
     maxLength: 200,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.boolean(), (all, usesTls) => {
       const table = new AccessTable(new WorkMeter());
       change(table, [usesTls ? { type: 'requireTls' } : { type: 'addRole', role: 'first' }]);
@@ -81,8 +81,8 @@ test('with 3,000 users a change hashes only itself and copies no user, and a sna
   expectExactTotals(table);
 });
 
-test('several roles allow the same ranges as all their grants together', () => {
-  fc.assert(
+test('several roles allow the same ranges as all their grants together', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(grant, { maxLength: 2 }), { maxLength: 5 }),
       fc.array(range),
@@ -102,11 +102,11 @@ test('several roles allow the same ranges as all their grants together', () => {
   );
 });
 
-test('every version of a sorted map keeps the entries that a Map had at that time', () => {
+test('every version of a sorted map keeps the entries that a Map had at that time', async () => {
   const steps = fc.array(fc.tuple(fc.nat(40).map(String), fc.option(fc.nat(), { freq: 3 })), {
     minLength: 80,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const model = new Map<string, number>();
       let map = new SortedMap<number>();

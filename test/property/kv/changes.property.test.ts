@@ -42,8 +42,8 @@ function readFrom(
   return found;
 }
 
-test('changes can be read from any revision in the history, in pages of any size', () => {
-  fc.assert(
+test('changes can be read from any revision in the history, in pages of any size', async () => {
+  await fc.assert(
     fc.property(anyHistory, anyPieces, anyRange, fc.nat({ max: 20 }), (operations, pieces, keys, above) => {
       const machine = createStateMachine();
       for (const [step, operation] of operations.entries()) {

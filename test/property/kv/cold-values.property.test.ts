@@ -27,9 +27,9 @@ const memories = fc.record({
   entries: fc.integer({ min: 1, max: 30 }),
 });
 
-test('the memory limit for values does not affect responses, digests or snapshots', () => {
+test('the memory limit for values does not affect responses, digests or snapshots', async () => {
   let coldReads = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyTurns, memories, (turns, { budgetBytes, blockBytes, entries }) => {
       const log = new RecordedLog();
       for (const turn of turns) log.play(turn);

@@ -68,8 +68,8 @@ function allPages(machine: StateMachine, revision: number, whole: ScanQuery, lim
   throw new Error('a scan without end');
 }
 
-test('every revision from the compact revision on remains readable and unchanged by later writes, compactions and cleanups', () => {
-  fc.assert(
+test('every revision from the compact revision on remains readable and unchanged by later writes, compactions and cleanups', async () => {
+  await fc.assert(
     fc.property(
       anyHistory,
       fc.array(fc.nat({ max: 4 }), { minLength: 1 }),
@@ -101,8 +101,8 @@ test('every revision from the compact revision on remains readable and unchanged
   );
 });
 
-test('a revision below the compact revision or above the current one is rejected with the valid range, and 0 is the current one', () => {
-  fc.assert(
+test('a revision below the compact revision or above the current one is rejected with the valid range, and 0 is the current one', async () => {
+  await fc.assert(
     fc.property(anyHistory, fc.nat({ max: 70 }), anyScan, anyLimits, (operations, revision, read, limits) => {
       const machine = played(operations, () => 0);
       const { compactRevision } = machine.history;
@@ -120,8 +120,8 @@ test('a revision below the compact revision or above the current one is rejected
   );
 });
 
-test('responses and digests do not depend on when history is cleaned up, and the cleanup completes', () => {
-  fc.assert(
+test('responses and digests do not depend on when history is cleaned up, and the cleanup completes', async () => {
+  await fc.assert(
     fc.property(anyHistory, fc.array(fc.nat({ max: 5 }), { minLength: 1 }), (operations, budgets) => {
       const never = createStateMachine();
       const often = createStateMachine();
@@ -174,9 +174,9 @@ function ended(operations: readonly Operation[]): StateMachine {
   return machine;
 }
 
-test('a read in steps during cleanup returns the same as a read in one step', () => {
+test('a read in steps during cleanup returns the same as a read in one step', async () => {
   const budget = fc.integer({ min: 1, max: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyHistory, anyScan, anyLimits, budget, (operations, read, limits, maxEvents) => {
       const scan = { type: 'historical', revision: 0, read } as const;
       const compare = { target: read.range, operator: '>', operand: { type: 'version', number: 1 } } as const;

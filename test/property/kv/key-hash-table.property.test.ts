@@ -12,8 +12,8 @@ const keyOf = (item: number): string => `key ${item}`;
 /** Uses numbers from both ends of the allowed range. */
 const itemOf = (number: number): number => (number % 2 === 0 ? number : MAX_ITEM_NUMBER - number);
 
-test('a key directory returns the same as a Map after any insertions and deletions', () => {
-  fc.assert(
+test('a key directory returns the same as a Map after any insertions and deletions', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 2 ** 32 - 1 }),
       fc.array(fc.nat(KEYS - 1).map(itemOf), { minLength: 3 * KEYS, maxLength: 5 * KEYS, size: 'max' }),

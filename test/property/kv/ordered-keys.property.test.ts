@@ -42,8 +42,8 @@ function inside(range: TextRange, key: string): boolean {
   return key >= range.start && (range.end === null || key < range.end);
 }
 
-test('ordered keys behave like a sorted array, and the number of chunks stays small', () => {
-  fc.assert(
+test('ordered keys behave like a sorted array, and the number of chunks stays small', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
       const keys = new OrderedKeys(new WorkMeter(), MAX_CHUNK_KEYS);
       let naive: string[] = [];

@@ -159,8 +159,8 @@ function checkQueue(state: ModelState): void {
   }
 }
 
-test('each job has one status, and while it waits beside an idle worker, a worker is being woken', () => {
-  fc.assert(
+test('each job has one status, and while it waits beside an idle worker, a worker is being woken', async () => {
+  await fc.assert(
     fc.property(anyHistory(anyPush), (draws) => compareWithModel(draws, checkQueue)),
     { numRuns: runs(600) },
   );
@@ -171,7 +171,7 @@ function takeBy(lease: bigint): Draw {
   return ({ records }) => take(lease, (records.get(key)?.version ?? 0) + 1, { maxJobs: 9 });
 }
 
-test('bursts of jobs are shared as in the reference model, also among more workers than a sample', () => {
+test('bursts of jobs are shared as in the reference model, also among more workers than a sample', async () => {
   const anyFleet = fc.integer({ min: 2, max: 2 * WORKER_SAMPLE_SIZE + 4 }).chain((size) => {
     const leases = Array.from({ length: size }, (_, at) => BigInt(at + 1));
     const anyBurst = fc.nat(40).map((count): Draw => {
@@ -187,14 +187,16 @@ test('bursts of jobs are shared as in the reference model, also among more worke
       return { leases, draws: [...leases.map(takeBy), ...draws] };
     });
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyFleet, ({ leases, draws }) => compareWithModel(draws, checkQueue, leases)),
     { numRuns: runs(100) },
   );
 });
 
-test('a queue whose keys are changed by hand behaves like the reference model', { tags: ['long'] }, () => {
-  fc.assert(
+test('a queue whose keys are changed by hand behaves like the reference model', {
+  tags: ['long'],
+}, async () => {
+  await fc.assert(
     fc.property(anyHistory(fc.oneof(anyPush, anyCorruption)), (draws) => compareWithModel(draws, () => {})),
     { numRuns: runs(1_200) },
   );

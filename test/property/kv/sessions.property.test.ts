@@ -42,8 +42,8 @@ function hasRoom({ session, sequence, purpose }: ResponseToStore, state: ModelSt
   return ownBytes + smallBytes <= maxAllBytes / 2 - bytesOf(all) - smallBytes;
 }
 
-test('sessions give the same responses and digest as the reference model', () => {
-  fc.assert(
+test('sessions give the same responses and digest as the reference model', async () => {
+  await fc.assert(
     // Several steps between two comparisons of digests, because records that exist only in between are never
     // hashed.
     fc.property(
@@ -81,9 +81,9 @@ test('sessions give the same responses and digest as the reference model', () =>
  * reordered by a network.
  */
 // Guarantees: SAFETY-3, SESSION-1
-test('requests that arrive repeatedly, late and out of order have the same effect as each of them once', () => {
+test('requests that arrive repeatedly, late and out of order have the same effect as each of them once', async () => {
   const writes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, fc.array(fc.nat(), { maxLength: 60 }), (amounts, again) => {
       const machine = createStateMachine();
       const [session] = machine.apply(1, 0, [

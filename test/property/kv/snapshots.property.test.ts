@@ -46,8 +46,8 @@ function restored(stream: Uint8Array, cuts: readonly number[]): StateMachine {
 const paces = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 8 });
 const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 8 });
 
-test('a restored state equals the captured one, whatever was applied while it was being written', () => {
-  fc.assert(
+test('a restored state equals the captured one, whatever was applied while it was being written', async () => {
+  await fc.assert(
     fc.property(anyTurns, anyTurns, anyTurns, paces, cuts, (before, meanwhile, later, pace, cut) => {
       const log = new RecordedLog();
       for (const turn of before) log.play(turn);

@@ -61,8 +61,8 @@ function withTimeLeft(data: unknown, nowMs: number): unknown {
   return Object.fromEntries(Object.entries(data).map(([name, each]) => [name, withTimeLeft(each, nowMs)]));
 }
 
-test('any operations give the same responses, records and digest as the reference model', () => {
-  fc.assert(
+test('any operations give the same responses, records and digest as the reference model', async () => {
+  await fc.assert(
     fc.property(anyHistory, (entries) => {
       const machine = createStateMachine();
       const model = new Reference();
@@ -98,8 +98,8 @@ const filled = fc.array(anyOperation, { minLength: 20, maxLength: 60 }).map((ope
   return { machine, model, [fc.toStringMethod]: () => fc.stringify(operations) };
 });
 
-test('every read, with all options and page sizes, returns the same as filtering and sorting', () => {
-  fc.assert(
+test('every read, with all options and page sizes, returns the same as filtering and sorting', async () => {
+  await fc.assert(
     fc.property(
       filled,
       fc.array(anyScan, { minLength: 10, maxLength: 20 }),
@@ -121,8 +121,8 @@ test('every read, with all options and page sizes, returns the same as filtering
   );
 });
 
-test('a get of any list of keys returns the same records as the model, regardless of the page limits', () => {
-  fc.assert(
+test('a get of any list of keys returns the same records as the model, regardless of the page limits', async () => {
+  await fc.assert(
     fc.property(filled, fc.array(anyKey, { maxLength: 20 }), ({ machine, model }, keys) => {
       const result = machine.query({ type: 'get', keys }, { maxPageRecords: 1, maxPageBytes: 1 });
       expect(result).toEqual({ type: 'get', records: keys.map((each) => model.get(each)) });
@@ -131,8 +131,8 @@ test('a get of any list of keys returns the same records as the model, regardles
   );
 });
 
-test('paging in either direction returns every record of the range once and in order', () => {
-  fc.assert(
+test('paging in either direction returns every record of the range once and in order', async () => {
+  await fc.assert(
     fc.property(filled, anyRange, fc.boolean(), anyLimits, ({ machine, model }, whole, reverse, page) => {
       const expected = reverse ? model.within(whole).toReversed() : model.within(whole);
       expect(readAll(machine, whole, reverse, page)).toEqual(expected);
@@ -160,9 +160,9 @@ function after(key: Bytes): Bytes {
   return Uint8Array.from([...key, 0]);
 }
 
-test('the same requests give the same responses and the same digest, however they are divided into entries', () => {
+test('the same requests give the same responses and the same digest, however they are divided into entries', async () => {
   const cuts = fc.array(fc.nat({ max: 60 }), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anyTimelessOperation, { maxLength: 60 }),
       cuts,

@@ -17,8 +17,8 @@ function request(operation: Operation): CommittedRequest {
 }
 
 // Guarantees: DATA-2
-test('a transaction creates one revision or none, and a failed one changes nothing', () => {
-  fc.assert(
+test('a transaction creates one revision or none, and a failed one changes nothing', async () => {
+  await fc.assert(
     fc.property(anyHistory, fc.array(anyTxn, { minLength: 1, maxLength: 5 }), (before, txns) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));
@@ -38,8 +38,8 @@ test('a transaction creates one revision or none, and a failed one changes nothi
   );
 });
 
-test('a read-only transaction gives the same result whether it runs as a query or through the log', () => {
-  fc.assert(
+test('a read-only transaction gives the same result whether it runs as a query or through the log', async () => {
+  await fc.assert(
     fc.property(anyHistory, anyReadTxn, (before, txn) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));
@@ -61,9 +61,9 @@ function hasSequentialPut(step: TxnStep): boolean {
   return step.type === 'put' && step.sequential === true;
 }
 
-test('a transaction that passes validation never fails with DUPLICATE_KEY when it is applied', () => {
+test('a transaction that passes validation never fails with DUPLICATE_KEY when it is applied', async () => {
   let passed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyHistory, anyTxn, (before, txn) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));

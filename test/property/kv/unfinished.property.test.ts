@@ -49,12 +49,12 @@ function longer(turn: Turn): readonly Turn[] {
   }));
 }
 
-test('applying an entry in steps, with queries in between, gives the same results as applying it in one step', () => {
+test('applying an entry in steps, with queries in between, gives the same results as applying it in one step', async () => {
   let unfinished = 0;
   const steps = fc.array(fc.record({ steps: fc.nat({ max: 12 }), look: fc.nat({ max: 2 * looks.length }) }), {
     minLength: 1,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyTurns, steps, (turns, plan) => {
       const log = new RecordedLog();
       for (const turn of turns) for (const each of longer(turn)) log.play(each);

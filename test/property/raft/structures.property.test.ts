@@ -19,8 +19,8 @@ const logChange = fc.oneof(
   fc.record({ compact: fc.integer({ min: 1, max: 12 }) }),
 );
 
-test('run-length encoded terms match a plain list of terms after any appends, truncations and compactions', () => {
-  fc.assert(
+test('run-length encoded terms match a plain list of terms after any appends, truncations and compactions', async () => {
+  await fc.assert(
     fc.property(fc.array(logChange, { maxLength: 12 }), (changes) => {
       const list: number[] = [];
       let base = 0;
@@ -81,14 +81,14 @@ function runsOf(list: readonly number[], base: number): { from: number; term: nu
  * Compares the queue with a disk that performs writes in order. The queue may report fewer entries as durable
  * than there are, but never more: each reported entry must equal the log's current entry at that index.
  */
-test('the write queue reports an entry as durable only if the disk contains its current version', () => {
+test('the write queue reports an entry as durable only if the disk contains its current version', async () => {
   const action = fc.oneof(
     fc.record({ append: fc.integer({ min: 1, max: 3 }) }),
     fc.record({ cut: fc.integer({ min: 1, max: 6 }) }),
     fc.constant({ issue: true }),
     fc.record({ finish: fc.integer({ min: 1, max: 3 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 30 }), (actions) => {
       const model = new WriteModel();
       for (const each of actions) {
@@ -145,13 +145,13 @@ class WriteModel {
   }
 }
 
-test('a tail of entries keeps its order and its byte count correct after any pushes, truncations and evictions', () => {
+test('a tail of entries keeps its order and its byte count correct after any pushes, truncations and evictions', async () => {
   const action = fc.oneof(
     fc.record({ push: fc.integer({ min: 0, max: 50 }) }),
     fc.record({ cut: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ evict: fc.integer({ min: 0, max: 40 }), maxBytes: fc.integer({ min: 0, max: 500 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const tail = new EntryTail(1);
       let list: Entry[] = [];
@@ -194,8 +194,8 @@ test('a tail releases the memory of evicted entries', () => {
   expect(tail.slice(tail.first, 10_000, Infinity)).toHaveLength(10);
 });
 
-test('the in-flight window is full at its limits but always admits one message, and acknowledgements free it', () => {
-  fc.assert(
+test('the in-flight window is full at its limits but always admits one message, and acknowledgements free it', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
       fc.integer({ min: 0, max: 90 }),
@@ -222,13 +222,13 @@ test('the in-flight window is full at its limits but always admits one message, 
   );
 });
 
-test('the next index of a follower stays above its match index, and only outdated rejections count as stale', () => {
+test('the next index of a follower stays above its match index, and only outdated rejections count as stale', async () => {
   const event = fc.oneof(
     fc.record({ sent: fc.integer({ min: 0, max: 5 }) }),
     fc.record({ accepted: fc.integer({ min: 0, max: 40 }) }),
     fc.record({ rejected: fc.integer({ min: 0, max: 40 }), hint: fc.integer({ min: 0, max: 40 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const progress = new Progress(nodeId('B'), 10, { windowMessages: 3, windowBytes: 1_000 }, 0);
       let match = 0;
@@ -259,8 +259,8 @@ test('the next index of a follower stays above its match index, and only outdate
   );
 });
 
-test('a backlog reports the number of waiting bytes and how long the oldest entry has waited', () => {
-  fc.assert(
+test('a backlog reports the number of waiting bytes and how long the oldest entry has waited', async () => {
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({

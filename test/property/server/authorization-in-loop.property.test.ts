@@ -190,10 +190,10 @@ function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, By
   });
 }
 
-test('a principal receives nothing that depends on keys it may not read, and changes only keys it may write', () => {
+test('a principal receives nothing that depends on keys it may not read, and changes only keys it may write', async () => {
   const anyKeys = fc.tuple(anyStoredKey, anyStoredKey);
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...FORMS),
       fc.array(anyKeys, { minLength: 6, maxLength: 10 }),

@@ -105,9 +105,9 @@ function putHidden(rules: AccessState, [one, other]: readonly Store[], [a, b]: r
   other?.put(isKeyHidden ? b.key : a.key, b.value, LEASE_OF_OTHER);
 }
 
-test('reads and writes affect only the ranges that the rules allow', () => {
+test('reads and writes affect only the ranges that the rules allow', async () => {
   let allowed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       ANY_RULES,
       fc.array(anyPut, { maxLength: 6 }),

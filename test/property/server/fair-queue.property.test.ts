@@ -162,14 +162,14 @@ test.each([
   ['of connections of one principal', { ...OPTIONS, principalOf: () => 'one', weightOf: () => 3 }],
 ])(
   'a short queue %s returns the same items in the same order as a simple one that searches all items',
-  (_, options) => {
+  async (_, options) => {
     const step = fc.oneof(
       { weight: 12, arbitrary: push },
       { weight: 6, arbitrary: take },
       { weight: 4, arbitrary: end },
       { weight: 1, arbitrary: takeAll },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 120, size: 'max' }), (history) => {
         const comparison = new Comparison(options);
         for (const each of history) comparison.do(each);
@@ -179,9 +179,9 @@ test.each([
   },
 );
 
-test('a long queue without cancelled requests returns the same items as a simple reference queue', () => {
+test('a long queue without cancelled requests returns the same items as a simple reference queue', async () => {
   const step = fc.oneof({ weight: 2, arbitrary: push }, { weight: 1, arbitrary: take });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120, size: 'max' }), (history) => {
       const comparison = new Comparison();
       for (let count = 0; count < 1_000; count += 1) {

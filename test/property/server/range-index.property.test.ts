@@ -23,9 +23,9 @@ function pagesOf(index: RangeIndex<number>, key: string, rangeOf: (item: number)
   return found;
 }
 
-test('a range index finds exactly the ranges that contain a key, after any insertions and deletions', () => {
+test('a range index finds exactly the ranges that contain a key, after any insertions and deletions', async () => {
   const ranges = fc.array(fc.record({ range: anyRange, stays: fc.boolean() }), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(ranges, fc.array(anyText, { minLength: 20, maxLength: 20 }), (all, keys) => {
       const index = new RangeIndex<number>();
       for (const [item, { range }] of all.entries()) index.add(range, item);

@@ -66,8 +66,8 @@ function after(rules: AccessRules, changes: readonly AccessChange[]): AccessRule
 const SECURED = rulesFromFile(parseRulesFile('', 'empty'), { ...NO_RULES, usesTls: true });
 const rules = fc.array(step, { minLength: 30, maxLength: 60 }).map((steps) => steps.reduce(after, SECURED));
 
-test('applying what export has printed changes nothing', () => {
-  fc.assert(
+test('applying what export has printed changes nothing', async () => {
+  await fc.assert(
     fc.property(rules, (present) => {
       const text = formatRules(present, { withCredentials: true }).join('\n');
       expect(diffRules(present, rulesFromFile(parseRulesFile(text, 'export'), present))).toEqual([]);
@@ -75,8 +75,8 @@ test('applying what export has printed changes nothing', () => {
   );
 });
 
-test('the difference of two versions leads from one to the other', () => {
-  fc.assert(
+test('the difference of two versions leads from one to the other', async () => {
+  await fc.assert(
     fc.property(rules, rules, (from, to) => {
       expect(diffRules(after(from, diffRules(from, to)), to)).toEqual([]);
     }),

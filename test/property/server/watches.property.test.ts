@@ -214,11 +214,11 @@ function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): voi
   for (const watcher of watchers) watcher.end();
 }
 
-test('each watch receives every change in its range once and in order, and progress never runs ahead of the changes', () => {
+test('each watch receives every change in its range once and in order, and progress never runs ahead of the changes', async () => {
   const steps = fc.array(anyStep, { minLength: 5, maxLength: 60, size: 'max' });
   const property = fc.property(steps, fc.constantFrom(...paces), (each, pace) => {
     costs.pace = pace.pieces;
     play(each, pace.budgets);
   });
-  fc.assert(property, { numRuns: runs(150) });
+  await fc.assert(property, { numRuns: runs(150) });
 });

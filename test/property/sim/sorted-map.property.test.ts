@@ -7,9 +7,9 @@ import { runs } from '../../support/runs.ts';
 const anyKey = fc.nat({ max: 40 }).map(String);
 const anyBound = fc.option(anyKey);
 
-test('a sorted map holds what a Map holds, in the order of the keys, and later changes leave it as it was', () => {
+test('a sorted map holds what a Map holds, in the order of the keys, and later changes leave it as it was', async () => {
   const changes = fc.array(fc.tuple(anyKey, fc.option(fc.nat())), { maxLength: 60, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, anyBound, anyBound, (steps, start, end) => {
       const plain = new Map<string, number>();
       let map = new SortedMap<string, number>();

@@ -22,7 +22,7 @@ async function main(mode: string, dir: string, from: number): Promise<void> {
   if (mode !== 'write') return;
   let model = await modelOf(log);
   for (let seq = from; ; seq++) {
-    const write = writeFor(model, stepAt(seq), seq);
+    const write = writeFor(model, await stepAt(seq), seq);
     await writeToLog(log, write);
     say(String(seq));
     model = apply(model, write);

@@ -25,7 +25,7 @@ function latin1(bytes: Uint8Array): string {
 
 test('reading the files of a database directly returns the same as LevelDB', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.array(batch, { maxLength: 20 }), { minLength: 1, maxLength: 4 }),
       async (lives) => {
         const dir = await mkdtemp(path.join(tmpdir(), 'quorate-level-'));

@@ -120,7 +120,7 @@ describe('a log on LevelDB', () => {
     ]);
     let compacted = 0;
     await fc.assert(
-      fc.asyncProperty(steps, async (script) => {
+      fc.property(steps, async (script) => {
         const life = new Life();
         await life.open(await temporaryDirectory());
         for (const [step, pause] of script) {
@@ -155,7 +155,7 @@ describe('a log on LevelDB', () => {
     const last = model.entries.length;
     const anyRange = fc.tuple(fc.integer({ min: 1, max: last }), fc.nat(last), fc.nat(6_000));
     await fc.assert(
-      fc.asyncProperty(anyRange, async ([from, more, maxBytes]) => {
+      fc.property(anyRange, async ([from, more, maxBytes]) => {
         const to = Math.min(last, from + more);
         const found = await readEntries(log, from, to, maxBytes);
         expect(found.length).toBeGreaterThan(0);

@@ -114,8 +114,8 @@ function entryOf(index: number, term: number, size: number): Entry {
 }
 
 /** Returns a step that depends only on its number, so that two processes know it without communicating. */
-export function stepAt(seq: number): Step {
-  const [step] = fc.sample(anyStep, { seed: seq, numRuns: 1 });
+export async function stepAt(seq: number): Promise<Step> {
+  const [step] = await fc.sample(anyStep, { seed: seq, numRuns: 1 });
   if (step === undefined) throw new Error('no step');
   return step;
 }

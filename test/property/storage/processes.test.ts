@@ -44,19 +44,19 @@ describe('kill -9 in the middle of a write', () => {
       expect(await child.next()).toBe('open');
       for (let i = 0; i < acknowledgements; i++) {
         expect(await child.next()).toBe(String(seq));
-        model = apply(model, writeFor(model, stepAt(seq), seq));
+        model = apply(model, writeFor(model, await stepAt(seq), seq));
         seq += 1;
       }
       await child.kill();
       for (let said = await child.next(); said !== null; said = await child.next()) {
         expect(said).toBe(String(seq));
-        model = apply(model, writeFor(model, stepAt(seq), seq));
+        model = apply(model, writeFor(model, await stepAt(seq), seq));
         seq += 1;
       }
       const { directory, log } = await openLogIn(dir);
       const found = await modelOf(log);
       await directory.close();
-      const further = apply(model, writeFor(model, stepAt(seq), seq));
+      const further = apply(model, writeFor(model, await stepAt(seq), seq));
       if (JSON.stringify(found) !== JSON.stringify(model)) {
         expect(found).toEqual(further);
         model = further;

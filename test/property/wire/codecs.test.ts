@@ -27,8 +27,8 @@ interface Codec<T> {
 
 function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): void {
   describe(title, () => {
-    it('every message is unchanged by encoding and decoding', () => {
-      fc.assert(
+    it('every message is unchanged by encoding and decoding', async () => {
+      await fc.assert(
         fc.property(fc.array(message, { maxLength: 6 }), (messages) => {
           expect(plainBytes(decode(encode(messages)))).toEqual({ ok: true, value: messages });
         }),
@@ -36,9 +36,9 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('a corrupt frame is rejected with a reason, or decodes to messages that are unchanged by encoding and decoding', () => {
+    it('a corrupt frame is rejected with a reason, or decodes to messages that are unchanged by encoding and decoding', async () => {
       const frame = fc.array(message, { minLength: 1, maxLength: 4 }).map(encode);
-      fc.assert(
+      await fc.assert(
         fc.property(frame, corruptions, (sound, list) => {
           const decoded = decode(corrupt(sound, list));
           if (decoded.ok) expect(plainBytes(decode(encode(decoded.value)))).toEqual(plainBytes(decoded));
@@ -48,11 +48,11 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('a frame spliced from two frames is rejected, or decodes to messages that are unchanged by encoding and decoding', () => {
+    it('a frame spliced from two frames is rejected, or decodes to messages that are unchanged by encoding and decoding', async () => {
       const frame = fc
         .array(message, { minLength: 1, maxLength: 3 })
         .map((messages) => [...encode(messages)]);
-      fc.assert(
+      await fc.assert(
         fc.property(frame, frame, fc.nat(), fc.nat(), (one, other, first, second) => {
           const spliced = [...one.slice(0, first % one.length), ...other.slice(second % other.length)];
           const decoded = decode(Uint8Array.from(spliced));

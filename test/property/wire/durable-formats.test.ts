@@ -21,8 +21,8 @@ const HEADER_BYTES = 18;
 const LIMITS = { maxKeyBytes: 4_096, maxValueBytes: 1_024 };
 
 describe('an operation', () => {
-  it('is unchanged by encoding and decoding', () => {
-    fc.assert(
+  it('is unchanged by encoding and decoding', async () => {
+    await fc.assert(
       fc.property(operation, (op) => {
         const decoded = decodeOperation(encodeOperation(op), LIMITS);
         expect(plainBytes(decoded)).toEqual({ ok: true, value: op });
@@ -31,8 +31,8 @@ describe('an operation', () => {
     );
   });
 
-  it('with corrupt bytes is rejected, or decodes to an operation that encodes to exactly those bytes', () => {
-    fc.assert(
+  it('with corrupt bytes is rejected, or decodes to an operation that encodes to exactly those bytes', async () => {
+    await fc.assert(
       fc.property(operation, corruptions, (op, list) => {
         const bytes = corrupt(encodeOperation(op), list);
         const decoded = decodeOperation(bytes, LIMITS);
@@ -45,8 +45,8 @@ describe('an operation', () => {
 });
 
 describe('entries', () => {
-  it('are unchanged by encoding and decoding', () => {
-    fc.assert(
+  it('are unchanged by encoding and decoding', async () => {
+    await fc.assert(
       fc.property(entries, (list) => {
         expect(decodeEntries(encodeEntries(list))).toEqual(list);
       }),
@@ -54,8 +54,8 @@ describe('entries', () => {
     );
   });
 
-  it('with corrupt bytes are rejected, or decode to entries that encode to exactly those bytes', () => {
-    fc.assert(
+  it('with corrupt bytes are rejected, or decode to entries that encode to exactly those bytes', async () => {
+    await fc.assert(
       fc.property(entries, corruptions, (list, fault) => {
         const bytes = corrupt(encodeEntries(list), fault);
         const decoded = decodeEntries(bytes);
@@ -78,8 +78,8 @@ describe('an envelope', () => {
   });
   const requests = fc.array(fc.tuple(head, operation), { maxLength: 5 });
 
-  it('keeps its cluster time and requests through encoding and decoding, and is no longer than predicted', () => {
-    fc.assert(
+  it('keeps its cluster time and requests through encoding and decoding, and is no longer than predicted', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), requests, (clusterTimeMs, list) => {
         const encoded = list.map(([rest, op]) => ({ ...rest, operation: encodeOperation(op) }));
         const data = encodeEnvelope(clusterTimeMs, encoded);

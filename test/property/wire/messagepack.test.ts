@@ -39,8 +39,8 @@ const { wire } = fc.letrec<{ wire: WireValue }>((tie) => ({
   wire: fc.oneof({ maxDepth: 4 }, leaf, fc.array(tie('wire'), { maxLength: 20 })),
 }));
 
-it('values are encoded exactly as by another implementation, and can be read back', () => {
-  fc.assert(
+it('values are encoded exactly as by another implementation, and can be read back', async () => {
+  await fc.assert(
     fc.property(fc.array(wire, { maxLength: 20 }), (messages) => {
       const frame = packFrame(messages);
       expect(Buffer.from(frame).toString('hex')).toBe(Buffer.from(other.pack(messages)).toString('hex'));

@@ -27,8 +27,8 @@ function read(stream: Uint8Array, cuts: readonly number[]): { rows: readonly Sta
 
 const cuts = fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 6 });
 
-it('the rows of a snapshot are unchanged by encoding and decoding, wherever the stream is divided', () => {
-  fc.assert(
+it('the rows of a snapshot are unchanged by encoding and decoding, wherever the stream is divided', async () => {
+  await fc.assert(
     fc.property(stateRows, cuts, (rows, lengths) => {
       expect(plainBytes(read(stateStream(rows), lengths))).toEqual({ rows, isDone: true });
     }),
@@ -36,8 +36,8 @@ it('the rows of a snapshot are unchanged by encoding and decoding, wherever the 
   );
 });
 
-it('a snapshot stream that is split into chunks of any size joins to the same bytes, and only the last chunk is short', () => {
-  fc.assert(
+it('a snapshot stream that is split into chunks of any size joins to the same bytes, and only the last chunk is short', async () => {
+  await fc.assert(
     fc.property(stateRows, fc.integer({ min: 1, max: 300 }), (rows, chunkBytes) => {
       const chunks = stateChunks(rows, chunkBytes);
       expect(Buffer.concat(chunks).equals(stateStream(rows))).toBe(true);
@@ -60,9 +60,9 @@ function flawOf(stream: Uint8Array, lengths: readonly number[]): string | null {
   }
 }
 
-it('a corrupt stream is rejected as corrupt or as another format, or its rows are unchanged by encoding and decoding', () => {
+it('a corrupt stream is rejected as corrupt or as another format, or its rows are unchanged by encoding and decoding', async () => {
   const codes = new Set<string | null>();
-  fc.assert(
+  await fc.assert(
     fc.property(stateRows, corruptions, cuts, (rows, list, lengths) => {
       codes.add(flawOf(corrupt(stateStream(rows), list), lengths));
     }),
@@ -71,8 +71,8 @@ it('a corrupt stream is rejected as corrupt or as another format, or its rows ar
   expect(codes).toEqual(new Set([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']));
 });
 
-it('arbitrary bytes are rejected as corrupt or as another format, or decode to valid rows', () => {
-  fc.assert(
+it('arbitrary bytes are rejected as corrupt or as another format, or decode to valid rows', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), cuts, (bytes, lengths) => {
       // Begins with the format, a length of two bytes and a kind, so that not all streams fail at the format.
       const begun = Uint8Array.of(

@@ -18,6 +18,8 @@ export default defineConfig({
   test: {
     include: ['test/{unit,property}/**/*.test.ts'],
     setupFiles: ['test/support/seed-fast-check.ts'],
+    // The key of a cached module is its file on disk, which is the same with and without the mutant.
+    fsModuleCache: false,
     strictTags: false,
     testTimeout: 60_000,
     maxWorkers: 1,

@@ -20,8 +20,8 @@ test.each([
   expect(keyBytes(text, undefined)).toEqual(key);
 });
 
-test('the text form of a key addresses the same key, whatever its bytes are', () => {
-  fc.assert(
+test('the text form of a key addresses the same key, whatever its bytes are', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 40 }), (key) => {
       expect(keyBytes(keyText(key), undefined)).toEqual(key);
     }),
@@ -30,8 +30,8 @@ test('the text form of a key addresses the same key, whatever its bytes are', ()
 });
 
 // Guarantees: DATA-1
-test('every well-formed text is encoded as UTF-8', () => {
-  fc.assert(
+test('every well-formed text is encoded as UTF-8', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme', minLength: 1, maxLength: 40 }), (text) => {
       expect(keyBytes(text, undefined)).toEqual(new TextEncoder().encode(text));
     }),

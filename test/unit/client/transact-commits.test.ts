@@ -70,7 +70,7 @@ test('a transaction behaves like its calls on a sorted map at the time of its co
     concurrent: fc.array(fc.record({ key: anyKey, isDelete: fc.boolean() }), { maxLength: 2 }),
   });
   await withStore([], async (db, store) => {
-    const property = fc.asyncProperty(anyCase, async ({ stored, calls, concurrent }) => {
+    const property = fc.property(anyCase, async ({ stored, calls, concurrent }) => {
       await db.delete(ALL);
       const map = new Map(stored.map((key) => [key, 'stored']));
       for (const [key, value] of map) store.put(key, value);

@@ -16,7 +16,7 @@ function* chunksOf(data: Uint8Array, size: number): Generator<Uint8Array> {
 
 test('messages arrive whole, wherever the connection divides them', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 60 }), async (messages, size) => {
+    fc.property(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 60 }), async (messages, size) => {
       const stream = Readable.from(chunksOf(Buffer.concat(messages.map(framed)), size));
       const received: Uint8Array[] = [];
       for await (const message of readMessages(stream, 1_000)) received.push(message);

@@ -75,24 +75,18 @@ describe('corruption of a closed directory', () => {
     const rejections = new Map<string, number>();
     const anyCorruption = fc.constantFrom(...CORRUPTIONS);
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(),
-        anySteps,
-        anyCorruption,
-        fc.boolean(),
-        async (seed, steps, corruption, rests) => {
-          const storage = await livedThrough(seed, steps);
-          if (rests || corruption.kind === 'lost tail') await storage.waitForWatermark();
-          storage.crash('power cut');
-          fc.pre(storage.disk.corruption(corruption));
-          expect(storage.disk.injectedFaultCounts.of(corruption.kind)).toBe(1);
-          const { found, rejection } = await reopen(storage);
-          if (rejection === null) expect(storage.allowedStates).toContainEqual(found);
-          else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
-          const outcome = `${corruption.kind}: ${rejection ?? 'harmless'}`;
-          rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
-        },
-      ),
+      fc.property(fc.nat(), anySteps, anyCorruption, fc.boolean(), async (seed, steps, corruption, rests) => {
+        const storage = await livedThrough(seed, steps);
+        if (rests || corruption.kind === 'lost tail') await storage.waitForWatermark();
+        storage.crash('power cut');
+        fc.pre(storage.disk.corruption(corruption));
+        expect(storage.disk.injectedFaultCounts.of(corruption.kind)).toBe(1);
+        const { found, rejection } = await reopen(storage);
+        if (rejection === null) expect(storage.allowedStates).toContainEqual(found);
+        else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
+        const outcome = `${corruption.kind}: ${rejection ?? 'harmless'}`;
+        rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
+      }),
       { numRuns: runs(300) },
     );
     for (const { kind } of CORRUPTIONS) {
@@ -108,7 +102,7 @@ describe('corruption of a closed directory', () => {
     const single = fc.record({ cut: fc.constant(0), sizes: fc.constant([7]), newTerm: fc.constant(false) });
     const steps = fc.oneof(anySteps, fc.array(single, { minLength: 8, maxLength: 20 }));
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, fc.integer({ min: 1, max: 12 }), async (seed, lived, batches) => {
+      fc.property(fc.nat(), steps, fc.integer({ min: 1, max: 12 }), async (seed, lived, batches) => {
         const storage = await livedThrough(seed, lived);
         storage.crash('power cut');
         fc.pre(storage.disk.corruption({ kind: 'lost tail', batches }));
@@ -130,7 +124,7 @@ describe('corruption of a closed directory', () => {
       maxLength: 24,
     });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, async (seed, lived) => {
+      fc.property(fc.nat(), steps, async (seed, lived) => {
         const storage = await livedThrough(seed, lived);
         storage.crash('power cut');
         fc.pre(storage.disk.corruption({ kind: 'lost end', beyond: 1 }));
@@ -168,7 +162,7 @@ describe('corruption of a closed directory', () => {
 
   it('is detected if the log is older than the identity and the watermark', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), anySteps, anySteps, async (seed, before, after) => {
+      fc.property(fc.nat(), anySteps, anySteps, async (seed, before, after) => {
         const storage = await livedThrough(seed, before);
         const backup = storage.disk.snapshot();
         for (const step of after) await storage.write(step);
@@ -183,7 +177,7 @@ describe('corruption of a closed directory', () => {
   // Guarantees: SAFETY-8
   it('is always detected if it removes batches that the watermark covers, however old that is', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), anySteps, fc.integer({ min: 1, max: 3 }), async (seed, steps, behind) => {
+      fc.property(fc.nat(), anySteps, fc.integer({ min: 1, max: 3 }), async (seed, steps, behind) => {
         const storage = await livedThrough(seed, steps);
         storage.crash('exit');
         fc.pre(storage.disk.corruption({ kind: 'lost batches', behind }));
@@ -209,30 +203,24 @@ describe('corruption of a directory with snapshots', () => {
     const rejections = new Set<string>();
     const anyCorruption = fc.constantFrom(...CORRUPTIONS);
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(),
-        anySteps,
-        anyCorruption,
-        fc.boolean(),
-        async (seed, steps, corruption, rests) => {
-          const storage = new SnapshotFixture(seed);
-          await storage.open();
-          await storage.saveGenesis();
-          for (const [at, step] of steps.entries()) {
-            await storage.write(step);
-            if (at % 3 === 0) await storage.perform({ type: 'make' });
-            if (rests) await storage.waitForWatermark();
-          }
-          storage.crash('power cut');
-          fc.pre(storage.disk.corruption(corruption));
-          const { found, rejection } = await reopen(storage);
-          rejections.add(rejection ?? 'none');
-          if (found === null) return;
-          const lived = storage.history.map(({ entries }) => entries.slice(found.base.index));
-          expect(lived).toContainEqual(found.entries);
-          expect(await storage.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
-        },
-      ),
+      fc.property(fc.nat(), anySteps, anyCorruption, fc.boolean(), async (seed, steps, corruption, rests) => {
+        const storage = new SnapshotFixture(seed);
+        await storage.open();
+        await storage.saveGenesis();
+        for (const [at, step] of steps.entries()) {
+          await storage.write(step);
+          if (at % 3 === 0) await storage.perform({ type: 'make' });
+          if (rests) await storage.waitForWatermark();
+        }
+        storage.crash('power cut');
+        fc.pre(storage.disk.corruption(corruption));
+        const { found, rejection } = await reopen(storage);
+        rejections.add(rejection ?? 'none');
+        if (found === null) return;
+        const lived = storage.history.map(({ entries }) => entries.slice(found.base.index));
+        expect(lived).toContainEqual(found.entries);
+        expect(await storage.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
+      }),
       { numRuns: runs(150) },
     );
     expect([...rejections].toSorted()).toEqual(['CORRUPT', 'REPAIRING', 'none']);
@@ -267,7 +255,7 @@ describe('a disk on which one operation fails', () => {
     it(`${kind}: acknowledged writes exist after a crash, or opening is rejected with a specific error`, async () => {
       let happened = 0;
       await fc.assert(
-        fc.asyncProperty(fc.nat(), anySteps, fc.nat(9), anySteps, async (seed, before, when, after) => {
+        fc.property(fc.nat(), anySteps, fc.nat(9), anySteps, async (seed, before, when, after) => {
           const storage = await livedThrough(seed, before);
           for (const [at, step] of after.entries()) {
             if (at === when % after.length) fallIll(storage, faults, health);

@@ -68,7 +68,7 @@ async function countSteps(script: Script): Promise<number> {
 describe('a log on a healthy disk', () => {
   it('has the written content after every write', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.array(anyStep, { minLength: 4, maxLength: 12 }), async (seed, steps) => {
+      fc.property(fc.nat(), fc.array(anyStep, { minLength: 4, maxLength: 12 }), async (seed, steps) => {
         const storage = new StorageFixture(seed);
         await storage.open();
         for (const step of steps) {
@@ -87,7 +87,7 @@ describe('a crash before, during and after every durable step', () => {
   for (const how of ['exit', 'power cut'] as const) {
     it(`${how}: the next process finds all acknowledged writes, and at most one more that was in progress`, async () => {
       await fc.assert(
-        fc.asyncProperty(anyScript, async (script) => {
+        fc.property(anyScript, async (script) => {
           const steps = await countSteps(script);
           // Creating a directory has 4 durable steps, a genesis 1 and each write 1. Each step has 3 moments.
           expect(steps).toBeGreaterThanOrEqual(3 * (5 + script.steps.length));

@@ -32,8 +32,8 @@ function contents({ records, files }: DiskImage): unknown {
 }
 
 describe('the journal of a disk image', () => {
-  it('can undo any subset of the changes, with the same result as if only the others had been applied', () => {
-    fc.assert(
+  it('can undo any subset of the changes, with the same result as if only the others had been applied', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(anyChange, fc.boolean()), { maxLength: 12 }), (script) => {
         const image = emptyImage();
         const journal = new UndoJournal(image);
@@ -52,8 +52,8 @@ describe('the journal of a disk image', () => {
 });
 
 describe('ordered records', () => {
-  it('return any range in both directions as filtering and sorting does', () => {
-    fc.assert(
+  it('return any range in both directions as filtering and sorting does', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyKey),
         anyKey,

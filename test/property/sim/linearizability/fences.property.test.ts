@@ -8,8 +8,8 @@ import type { ClientOperation, CommittedEntry } from '../../../simulator/lineari
 import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
 import { runs } from '../../../support/runs.ts';
 
-it('both checkers accept the decisions of the state machine about fenced writes', () => {
-  fc.assert(
+it('both checkers accept the decisions of the state machine about fenced writes', async () => {
+  await fc.assert(
     fc.property(fencedExecution(24), ({ history, log }) => {
       expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
       expect(checkBlackBox(history)).toEqual({ type: 'legal' });
@@ -18,8 +18,8 @@ it('both checkers accept the decisions of the state machine about fenced writes'
   );
 });
 
-it('a valid history is accepted even if adding or removing a fence has an unknown outcome', () => {
-  fc.assert(
+it('a valid history is accepted even if adding or removing a fence has an unknown outcome', async () => {
+  await fc.assert(
     fc.property(unknownOutcomeFenceExecution(24), ({ history, log }) => {
       expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
     }),
@@ -27,10 +27,10 @@ it('a valid history is accepted even if adding or removing a fence has an unknow
   );
 });
 
-it('both checkers reject a rejected write that is reported as successful, and the reverse', () => {
+it('both checkers reject a rejected write that is reported as successful, and the reverse', async () => {
   const told = { done: 0, 'kept out': 0 };
   const seen = { done: 0, 'kept out': 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fencedExecution(24), ({ history, log }) => {
       let entry = 0;
       for (const [at, operation] of history.entries()) {

@@ -10,8 +10,8 @@ import {
 import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
 import { runs } from '../../../support/runs.ts';
 
-it('both checkers accept the history of operations that were executed one after the other', () => {
-  fc.assert(
+it('both checkers accept the history of operations that were executed one after the other', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(anyExecution(40), leasedExecution(40), recordedLeaseExecution(40)),
       ({ history, log }) => {
@@ -22,8 +22,8 @@ it('both checkers accept the history of operations that were executed one after 
   );
 });
 
-it('the search accepts the history of sequentially executed operations without a log', () => {
-  fc.assert(
+it('the search accepts the history of sequentially executed operations without a log', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(anyExecution(16), singleKeyExecution(40), leasedExecution(16), recordedLeaseExecution(16)),
       ({ history }) => {

@@ -45,9 +45,9 @@ function mutants(
 describe('a legal history with one wrong change', () => {
   const small = mutants(fc.oneof(anyExecution(8), singleKeyExecution(8), leasedExecution(8)));
 
-  it('gets the same verdict from the search as from trying all orders', () => {
+  it('gets the same verdict from the search as from trying all orders', async () => {
     let illegal = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(small, ({ mutant: { history } }) => {
         const truth = triedAllOrders(history);
         if (!truth) illegal += 1;
@@ -58,8 +58,8 @@ describe('a legal history with one wrong change', () => {
     expect(illegal).toBeGreaterThan(RUNS / 10);
   });
 
-  it('is rejected if no order of its calls explains it, and the two checkers never contradict each other', () => {
-    fc.assert(
+  it('is rejected if no order of its calls explains it, and the two checkers never contradict each other', async () => {
+    await fc.assert(
       fc.property(small, ({ mutant: { history, log } }) => {
         const { verdict } = checkLinearizability(history, log);
         expect(verdict).not.toBe('contradiction');
@@ -69,9 +69,9 @@ describe('a legal history with one wrong change', () => {
     );
   });
 
-  it('is rejected by the order checker, even if it is long, when a response does not match the log', () => {
+  it('is rejected by the order checker, even if it is long, when a response does not match the log', async () => {
     const plain: readonly Mutation[] = ['contentsOfAnother', 'appliedYetFailed', 'lostFromLog', 'twiceInLog'];
-    fc.assert(
+    await fc.assert(
       fc.property(mutants(knownOutcomeExecution(60), plain), ({ mutant: { history, log } }) => {
         expect(checkReplay(history, log).type).toBe('illegal');
       }),

@@ -45,9 +45,9 @@ describe.each([
   ['with hashes', {}],
   ['with sets', { hashed: () => REFUTES_ALL }],
 ])('the search %s', (_, options) => {
-  it('gives the same verdict as trying all orders', () => {
+  it('gives the same verdict as trying all orders', async () => {
     let legal = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(register, (calls) => {
         const truth = isLinearizable(MODEL, calls);
         if (truth) legal += 1;

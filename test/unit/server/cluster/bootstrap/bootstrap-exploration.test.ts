@@ -152,9 +152,9 @@ const picks = array(nat(1_000_000), { minLength: 60, maxLength: 300, size: 'max'
 /** The error contains the history. Finding a shorter one would take minutes. */
 const STOP_AT_ONCE = { endOnFailure: true };
 
-test('three voters form only one cluster in random orders of events', () => {
+test('three voters form only one cluster in random orders of events', async () => {
   let bootstrapped = 0;
-  assert(
+  await assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
       run(world, choices, INVARIANTS);
@@ -165,8 +165,8 @@ test('three voters form only one cluster in random orders of events', () => {
   expect(bootstrapped).toBeGreaterThan(50);
 });
 
-test('without wipes, all nodes are in one cluster after the faults are over', () => {
-  assert(
+test('without wipes, all nodes are in one cluster after the faults are over', async () => {
+  await assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
       run(world, choices, INVARIANTS, ({ type }) => type !== 'wipe');
@@ -179,9 +179,9 @@ test('without wipes, all nodes are in one cluster after the faults are over', ()
   );
 });
 
-test('one set of data directories never gets two cluster ids, despite copies and a cluster of the same name', () => {
+test('one set of data directories never gets two cluster ids, despite copies and a cluster of the same name', async () => {
   let bootstrapped = 0;
-  assert(
+  await assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c', a2: 'a', b2: 'b', c2: 'c' });
       world.clone('b', 'b-copy');
@@ -195,8 +195,8 @@ test('one set of data directories never gets two cluster ids, despite copies and
 });
 
 // Guarantees: MEMBER-1
-test('no order of events forms a cluster without init', () => {
-  assert(
+test('no order of events forms a cluster without init', async () => {
+  await assert(
     property(picks, (choices) => {
       run(new World(VOTERS, { a: 'a', b: 'b', c: 'c' }), choices, [noRecord], ({ type }) => type !== 'init');
     }),
@@ -206,8 +206,8 @@ test('no order of events forms a cluster without init', () => {
 
 test.for(VOTERS)(
   'init at any node forms no cluster once %s has been greeted, also if it was connected before',
-  (greeted) => {
-    assert(
+  async (greeted) => {
+    await assert(
       property(picks, picks, (before, after) => {
         const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
         const keepsRunning = (step: Step): boolean => step.type !== 'crash' || step.place !== greeted;
