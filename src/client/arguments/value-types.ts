@@ -60,8 +60,8 @@ type FormatName = keyof Preserved;
 type Rejected =
   | Preserved['msgpack']
   | Collection
-  | WeakMap<never, unknown>
-  | WeakSet<never>
+  | WeakMap<WeakKey, unknown>
+  | WeakSet<WeakKey>
   | PromiseLike<unknown>
   | symbol;
 
