@@ -11,6 +11,7 @@ import { attempt, linesOf, run } from '../support/engine/command.ts';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { waitFor } from '../support/harness/wait-for.ts';
 import { installPackage } from '../support/installed-package.ts';
+import { runVitest } from '../support/installed-vitest.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 
 const IN_DOCKER = { tags: ['docker', 'long'], timeout: 240_000 };
@@ -85,7 +86,9 @@ test(
     const image = 'quorate-test:broken';
     const input = `FROM ${nodeImage()}\nENV QUORATE_HEARTBEAT_MS=never`;
     await run('docker', ['build', '--tag', image, '-'], { input });
-    onTestFinished(async () => void (await run('docker', ['image', 'rm', image])));
+    onTestFinished(async () => {
+      await run('docker', ['image', 'rm', image]);
+    });
     await expect(startContainerCluster({ image })).rejects.toThrow('QUORATE_HEARTBEAT_MS');
     expect(await leftovers()).toEqual([]);
   },
@@ -98,7 +101,9 @@ test('nodes that cannot be reached fail the start with their address and what to
   const image = 'quorate-test:silent';
   const input = `FROM ${nodeImage()}\nENTRYPOINT ["node", "--eval", "setInterval(() => {}, 1000)"]`;
   await run('docker', ['build', '--tag', image, '-'], { input });
-  onTestFinished(async () => void (await run('docker', ['image', 'rm', image])));
+  onTestFinished(async () => {
+    await run('docker', ['image', 'rm', image]);
+  });
   await expect(startContainerCluster({ image })).rejects.toMatchObject({
     code: 'RESOURCE_UNAVAILABLE',
     message: expect.stringMatching(/n1 at 127\.0\.0\.1:\d+: .*published ports/u),
@@ -184,16 +189,15 @@ test(
     await using installed = await installPackage();
     const add = (name: string) =>
       symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));
-    const vitest = () => installed.run('node', ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json']);
     await installed.write('lock.test.ts', example);
     await add('vitest');
-    await expect(vitest()).rejects.toThrow('npm install --save-dev testcontainers');
+    await expect(runVitest(installed)).rejects.toThrow('npm install --save-dev testcontainers');
 
     await add('testcontainers');
     // The nodes run as another user, who must be able to read the image's files.
     const umask = process.umask(0o077);
     onTestFinished(() => void process.umask(umask));
-    expect(JSON.parse(await vitest())).toMatchObject({ success: true, numPassedTests: 1 });
+    expect(await runVitest(installed)).toMatchObject({ success: true, numPassedTests: 1 });
   },
 );
 

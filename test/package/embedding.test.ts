@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freePorts } from '../support/harness/free-ports.ts';
 import { type InstalledPackage, installPackage } from '../support/installed-package.ts';
+import { runVitest } from '../support/installed-vitest.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 
 function examplesOf(page: string): readonly string[] {
@@ -30,16 +31,8 @@ afterAll(async () => {
 
 test.each(['threads', 'forks'])('the example for vitest passes in parallel %s', async (pool) => {
   for (const name of ['a', 'b']) await installed.write(`${name}.vitest.test.ts`, IN_VITEST);
-  const args = [
-    'run',
-    '.vitest.',
-    `--pool=${pool}`,
-    '--maxWorkers=2',
-    '--testTimeout=30000',
-    '--reporter=json',
-  ];
-  const output = await installed.run('node', ['node_modules/vitest/vitest.mjs', ...args]);
-  expect(JSON.parse(output)).toMatchObject({ success: true, numPassedTests: 2 });
+  const args = ['.vitest.', `--pool=${pool}`, '--maxWorkers=2', '--testTimeout=30000'];
+  expect(await runVitest(installed, args)).toMatchObject({ success: true, numPassedTests: 2 });
 });
 
 test('the example for Jest passes with fake timers, and Jest exits by itself', async () => {

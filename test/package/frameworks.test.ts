@@ -17,9 +17,9 @@ import { ROOT, readText } from '../tidy/repository.ts';
 const LIBRARIES = newestReleases([
   '@fastify/cookie@11.1.6',
   '@fastify/session@11.2.2',
-  '@nestjs/common@12.7.2',
-  '@nestjs/core@12.7.0',
-  '@nestjs/platform-express@12.6.3',
+  '@nestjs/common@12.9.0',
+  '@nestjs/core@12.9.0',
+  '@nestjs/platform-express@12.9.0',
   '@types/express-session@1.19.0',
   'express-rate-limit@8.7.6',
   'express-session@1.19.0',

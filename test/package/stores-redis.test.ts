@@ -12,7 +12,7 @@ import { ROOT, readText } from '../tidy/repository.ts';
 
 const WITH_OLDER_RELEASES = [
   '--prefer-offline',
-  'cache-manager@7.2.9',
+  'cache-manager@7.2.12',
   'connect-redis@9.0.0',
   'express@4.21.2',
   'rate-limit-redis@4.2.0',
@@ -32,14 +32,14 @@ const RELEASES = {
     ...WITH_OLDER_RELEASES,
   ],
   newest: newestReleases([
-    '@keyv/redis@6.2.0',
-    'cache-manager@7.2.9',
+    '@keyv/redis@6.3.0',
+    'cache-manager@7.2.12',
     'connect-redis@11.0.0',
     'express@5.3.0',
     'express-rate-limit@8.7.6',
     'express-session@1.19.0',
-    'keyv@6.2.0',
-    'rate-limit-redis@6.0.1',
+    'keyv@6.3.0',
+    'rate-limit-redis@6.0.2',
     'redis@6.4.0',
   ]),
 };
@@ -56,14 +56,7 @@ test.for(Object.entries(RELEASES))(
   { timeout: 240_000 },
   async ([, libraries]) => {
     await using installed = await installPackage();
-    // Some libraries declare Node.js 22, but the cases also run on Node.js 20.
-    await installed.run('npm', [
-      'install',
-      '--no-engine-strict',
-      '--no-audit',
-      '--ignore-scripts',
-      ...libraries,
-    ]);
+    await installed.run('npm', ['install', '--no-audit', '--ignore-scripts', ...libraries]);
     await installed.write('cases.mjs', readText('test/package/store-cases.mjs'));
     expect(await installed.run('node', ['--test-reporter=tap', 'cases.mjs'])).toMatch(
       /# pass [1-9]\d+\n# fail 0/u,

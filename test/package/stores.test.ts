@@ -9,6 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { type InstalledPackage, installBothPackages } from '../support/installed-package.ts';
+import { runVitest } from '../support/installed-vitest.ts';
 import { oldestPeer, storeLibraries } from '../support/store-libraries.ts';
 import { record } from '../tidy/manifest.ts';
 import { paths, ROOT, readText } from '../tidy/repository.ts';
@@ -130,10 +131,9 @@ describe('with the libraries of examples/stores', { timeout: 120_000 }, () => {
     await installed.write('tsconfig.json', JSON.stringify({ compilerOptions, include: [dir] }));
     await installed.run(TSC, ['-p', '.']);
 
-    const output = await installed.run('node_modules/.bin/vitest', ['run', '--root', dir, '--reporter=json']);
-    const report = record(JSON.parse(output));
+    const report = await runVitest(installed, ['--root', dir]);
     expect(report).toMatchObject({ success: true, numPendingTests: 0 });
-    expect(report['numPassedTests']).toBeGreaterThanOrEqual(58);
+    expect(report.numPassedTests).toBeGreaterThanOrEqual(58);
   });
 
   test.for(PACKAGES)('the types of %s fit those of the libraries, and reject mistakes', async (name) => {

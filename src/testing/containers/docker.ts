@@ -24,7 +24,7 @@ export async function connectToDocker(): Promise<DockerConnection> {
     const problem = `failed to load the testcontainers package (${messageOf(cause)})`;
     throw unavailableError(
       problem,
-      'run npm install --save-dev testcontainers@11, or add it with pnpm or Yarn',
+      'run npm install --save-dev testcontainers, or add it with pnpm or Yarn',
       cause,
     );
   });

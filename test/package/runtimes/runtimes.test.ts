@@ -250,9 +250,9 @@ test.each([
 );
 
 test('docs/guide/runtimes.md names the versions that ran', () => {
-  const { bun, deno, jest, next, vite, vitest, webpack, workerd, 'happy-dom': happyDom } = VERSIONS;
+  const { bun, deno, jest, jsdom, next, vite, vitest, webpack, workerd, 'happy-dom': happyDom } = VERSIONS;
   const page = readText('docs/guide/runtimes.md');
-  const named = [bun, deno, jest, next, vite, vitest, webpack, workerd, happyDom];
+  const named = [bun, deno, jest, jsdom, next, vite, vitest, webpack, workerd, happyDom];
   expect(named.filter((version) => !page.includes(` ${version}`))).toEqual([]);
 });
 

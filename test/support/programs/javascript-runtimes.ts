@@ -12,17 +12,19 @@ import { CACHE } from './cache-directory.ts';
 /** docs/guide/runtimes.md names these versions. */
 export const VERSIONS = {
   bun: '1.5.0',
-  deno: '2.9.6',
-  'happy-dom': '21.0.4',
+  deno: '2.9.10',
+  'happy-dom': '21.1.2',
   jest: '30.5.2',
   'jest-environment-jsdom': '30.5.2',
+  // For vitest. The environment of Jest installs the older version that it requires.
+  jsdom: '31.3.0',
   next: '16.5.3',
   react: '19.3.1',
   'react-dom': '19.3.1',
   vite: '8.4.6',
-  vitest: '4.1.12',
-  webpack: '5.114.4',
-  workerd: '1.20261211.1',
+  vitest: '5.1.2',
+  webpack: '5.114.6',
+  workerd: '1.20270101.1',
 };
 
 /** A project below this directory finds the packages. */
