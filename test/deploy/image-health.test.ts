@@ -31,7 +31,9 @@ test('a container that runs the backup job is healthy', async () => {
 async function healthOf(env: readonly string[], args: readonly string[]): Promise<string> {
   const options = ['--detach', '--network=none', `--label=${LABEL}=health`, '--health-start-period=25s'];
   const id = (await run('docker', ['run', ...options, ...env, nodeImage(), ...args])).trim();
-  onTestFinished(async () => void (await run('docker', ['rm', '--force', '--volumes', id])));
+  onTestFinished(async () => {
+    await run('docker', ['rm', '--force', '--volumes', id]);
+  });
   return await waitFor('the result of the check', async () => {
     const text = await run('docker', ['inspect', '--format={{json .State.Health}}', id]);
     return text.includes('"Status":"starting"') ? undefined : text;

@@ -25,7 +25,9 @@ test.each([
   const id = (
     await run('docker', ['run', ...options, nodeImage(), 'start', '--insecure', '--standalone'])
   ).trim();
-  onTestFinished(async () => void (await run('docker', ['rm', '--force', '--volumes', id])));
+  onTestFinished(async () => {
+    await run('docker', ['rm', '--force', '--volumes', id]);
+  });
 
   const printed = await waitFor('the status', () => run('docker', ['exec', id, 'node', '-e', PRINT_HEAP]));
 

@@ -79,7 +79,9 @@ async function startEtcds(group: ProcessGroup): Promise<Servers> {
   return {
     nodes,
     killN3: async () => await processes.get('n3')?.kill9(),
-    startNewcomer: async () => void (await Promise.all(nodes.slice(3).map(start))),
+    startNewcomer: async () => {
+      await Promise.all(nodes.slice(3).map(start));
+    },
   };
 }
 

@@ -29,10 +29,8 @@ let servers: readonly EtcdConnection[];
 beforeAll(async () => {
   // Responses may use 32 MiB, so the larger ones below pass only if they are streamed.
   const args = ['--client-memory-bytes', `${48 * KIB * KIB}`];
-  [etcd, cluster] = await Promise.all([
-    EtcdProcess.start(await etcdToCompareAccess()),
-    Cluster.start({ nodes: 1, args }),
-  ]);
+  const program = await etcdToCompareAccess();
+  [etcd, cluster] = await Promise.all([EtcdProcess.start(program), Cluster.start({ nodes: 1, args })]);
   servers = [etcd.client, cluster.nodes[0]?.client ?? ''].map((address) => new EtcdConnection(address));
   for (const server of servers) await server.call(RANGE, keys('a'));
 });

@@ -122,7 +122,9 @@ for (const job of [...HEAVY, ...FULL, ...BRIEF, ...LIGHT, ...EVERY_LEVEL, ...EDG
 }
 
 for (const job of [...ADAPTERS, ...EXPIRY, ...FRESH]) {
-  test.concurrent(`${commandOf(job)} passes`, LONG, async () => void (await pass(job)));
+  test.concurrent(`${commandOf(job)} passes`, LONG, async () => {
+    await pass(job);
+  });
 }
 
 test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', LONG, async (row) => {

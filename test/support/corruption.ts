@@ -3,6 +3,8 @@
 import type { Arbitrary } from 'fast-check';
 import * as fc from 'fast-check';
 
+import { unreachable } from '../../src/base/assert.ts';
+
 type Corruption =
   | { readonly type: 'flip'; readonly at: number; readonly bit: number }
   | { readonly type: 'set'; readonly at: number; readonly byte: number }
@@ -78,7 +80,7 @@ function corruptOnce(frame: Uint8Array, one: Corruption): Uint8Array {
     case 'insert':
       return joined(before, one.bytes, after);
     default:
-      return one satisfies never;
+      return unreachable(one);
   }
 }
 

@@ -70,7 +70,8 @@ test('keep-alive waits while there is no quorum, and continues with the next lea
   await using kept = await keptAlive(cluster, TTL_MS, '--timeout', '60s');
   const [follower] = await cluster.followers();
   if (follower === undefined) throw new Error('two follow');
-  await Promise.all([cluster.kill9(await cluster.leader()), cluster.kill9(follower)]);
+  const leader = await cluster.leader();
+  await Promise.all([cluster.kill9(leader), cluster.kill9(follower)]);
   const heard = kept.command.out.split('\n').length;
   await cluster.startAll();
   await kept.command.waitForStdout(lines(TTL_MS, heard + 2));

@@ -2,7 +2,6 @@
  * What clients and commands do if they meet a second cluster, or their own cluster with an older state.
  * @module-tag long
  */
-import { once } from 'node:events';
 import { cp, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { connect } from 'quorate-kv';
@@ -50,9 +49,9 @@ test('no client or command chooses between a restored cluster and an old node th
   left.pause();
   await using early = await connect(url);
   await early.put('a', 'while the old node is silent');
-  const warned = once(process, 'warning');
+  const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
   left.resume();
-  expect(await warned).toMatchObject([conflict]);
+  expect(await warned).toMatchObject(conflict);
   await early.put('a', 'after the warning');
   await using chosen = await connect(url, { clusterId: newId });
   await chosen.put('a', 'b');

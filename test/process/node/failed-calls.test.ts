@@ -106,7 +106,13 @@ test('in an outage, every call shows its caller, and fails by the deadline of it
 
 test.for<[string, (db: Db) => unknown]>([
   ['connect', () => connect(NOWHERE, { timeoutMs: 50 })],
-  ['a read in transact', (db) => db.transact(async (tx) => void (await tx.get('k')))],
+  [
+    'a read in transact',
+    (db) =>
+      db.transact(async (tx) => {
+        await tx.get('k');
+      }),
+  ],
   ['the commit of transact', (db) => db.transact((tx) => tx.put('k', '1'))],
   ['an invalid write in transact', (db) => db.transact((tx) => tx.put('', '1'))],
   ['SessionStore.get', (db) => new SessionStore(db).get('ada')],

@@ -99,7 +99,10 @@ async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', coun
   for (let opened = 0; opened < count; opened += 1) {
     const socket = await open().catch(() => null);
     if (socket !== null) {
-      onTestFinished(() => void ('terminate' in socket ? socket.terminate() : socket.destroy()));
+      onTestFinished(() => {
+        if ('terminate' in socket) socket.terminate();
+        else socket.destroy();
+      });
     }
   }
 }

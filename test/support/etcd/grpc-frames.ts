@@ -81,7 +81,7 @@ export async function repeatCalls({
     socket.write(Buffer.concat(frames));
   };
   let received = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
     while (received.length >= FRAME_HEADER_BYTES) {
       const bytes = FRAME_HEADER_BYTES + received.readUIntBE(0, 3);

@@ -34,7 +34,7 @@ export class Pipe {
     this.#source = source;
     this.#lane = lane;
     this.#snapped = snapped;
-    source.on('data', (bytes) => this.#take(bytes));
+    source.on('data', (bytes: Buffer) => this.#take(bytes));
     // A reset is passed on as an end, which is the same for a reader of frames.
     source.once('end', () => this.#finish());
     source.once('close', () => this.#finish());

@@ -9,7 +9,7 @@ function listenTo(db: Db): () => Promise<unknown> {
   const events = new EventEmitter();
   const changes = on(events, 'change');
   db.onServiceChange((change) => events.emit('change', change));
-  return async () => (await changes.next()).value[0];
+  return async () => (await changes.next()).value?.[0];
 }
 
 test('a client reports once that it has lost its nodes or their leader, and once that they are back', async () => {

@@ -232,7 +232,9 @@ test('an aborted leases.grant leaves its lease for resolve to find, and an abort
   expect(await db.leases.get(7n)).toMatchObject({ ttlMs: 10_000 });
 
   const revoked = new Promise<void>((resolve) => {
-    store.beforeWrite = ({ type }) => void (type === 'leaseRevoke' && resolve());
+    store.beforeWrite = ({ type }) => {
+      if (type === 'leaseRevoke') resolve();
+    };
   });
   const kept = await unheardOf(store, 'leaseGrant', (limits) =>
     db.lease({ ttlMs: 10_000, id: 8n, ...limits }),

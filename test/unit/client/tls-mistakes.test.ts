@@ -18,10 +18,8 @@ afterAll(() => rm(base, { recursive: true }));
 await runCli(['certs', '--dir', base, '--peers', 'n1=127.0.0.1:7401', '--clients', 'app,wrong'], fakeIo({}));
 const { ca = '', cert = '', key = '' } = readCertificates(path.join(base, 'app'));
 const PKCS8 = { type: 'pkcs8', format: 'pem' } as const;
-const otherKey = String(generateKeyPairSync('ed25519').privateKey.export(PKCS8));
-const encryptedKey = String(
-  createPrivateKey(key).export({ ...PKCS8, cipher: 'aes-128-cbc', passphrase: 'a' }),
-);
+const otherKey = generateKeyPairSync('ed25519').privateKey.export(PKCS8);
+const encryptedKey = createPrivateKey(key).export({ ...PKCS8, cipher: 'aes-128-cbc', passphrase: 'a' });
 
 test.for<[string, TlsOptions | string]>([
   ['tls.key contains a literal \\n', { ca, cert, key: key.replaceAll('\n', '\\n') }],

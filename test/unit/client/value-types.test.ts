@@ -39,7 +39,7 @@ interface Tree<At> {
 }
 
 declare class Account {
-  private secret: string;
+  protected secret: string;
   balance: number;
   deposit(amount: number): void;
 }

@@ -74,7 +74,7 @@ test('frames to Quorate nodes have a mask of zeros and no compression', async ()
   const offers: (string | undefined)[] = [];
   node.onRequest((headers, tcp) => {
     offers.push(headers['sec-websocket-extensions']);
-    tcp.on('data', (data) => seen.push(data));
+    tcp.on('data', (data: Buffer) => seen.push(data));
   });
   await using db = await connect(node.url);
   await db.put('a', '1');

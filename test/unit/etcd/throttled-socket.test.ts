@@ -1,5 +1,9 @@
 import { once } from 'node:events';
-import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { createServer, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, type MockInstance, onTestFinished, test, vi } from 'vitest';
@@ -53,7 +57,7 @@ test('no piece is prepared while the HTTP/2 server does not read, because it wou
 });
 
 test('a response and its status are sent in one write', async () => {
-  const http2 = createHttp2Server().on('stream', (stream) => {
+  const http2 = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     stream.resume().respond({}, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
     stream.end('response');

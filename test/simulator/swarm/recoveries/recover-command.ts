@@ -107,12 +107,13 @@ export class RecoverCommand {
     await sleep(kernel, this.#draws.below(this.#draws.pick([5, 5, 50, 400])));
     const process = node?.listening?.self;
     if (node === undefined || process === undefined) return null;
-    let outcome: SurvivorReport | Error | null = null;
+    const response: { outcome: SurvivorReport | QuorateError | null } = { outcome: null };
     const answered = network.conditions.isBlocked(this.#line.host, node.id)
       ? new Promise<void>(() => {})
-      : this.#deliver(node, request).then((result) => void (outcome = result));
+      : this.#deliver(node, request).then((result) => void (response.outcome = result));
     while (process.isAlive && kernel.now() < deadline) {
       await Promise.race([answered, sleep(kernel, CONNECTION_CHECK_MS)]);
+      const { outcome } = response;
       if (QuorateError.is(outcome)) throw outcome;
       if (outcome === null || !process.isAlive) continue;
       this.#reports.set(node, outcome);

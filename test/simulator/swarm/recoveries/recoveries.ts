@@ -184,7 +184,12 @@ export class Recoveries {
       // The other clients follow the recovered cluster, and give these keys new deadlines.
       inheritance: { cluster, ...inheritedStateOf(machine), expiringKeys: [] },
       invariant: this.#invariants.restores,
-      recording: { kernel, fail: (error) => void (isChecked() && kernel.fail(error)) },
+      recording: {
+        kernel,
+        fail: (error) => {
+          if (isChecked()) kernel.fail(error);
+        },
+      },
       aheadMs: (fromMs, toMs) => maxClockGainMs(plan, fromMs, toMs),
     });
     kernel.expectMicrotasks();

@@ -62,7 +62,8 @@ test('an observer reports no leader at the start, and after the lease of the lea
   expect(await nextOf(leaders)).toBe('no leader');
   const { lost } = await election.campaign('a');
   expect(await nextOf(leaders)).toBe('a');
-  await Promise.all([once(lost, 'abort'), db.leases.revoke((await election.leader())?.lease ?? 0n)]);
+  const leader = await election.leader();
+  await Promise.all([once(lost, 'abort'), db.leases.revoke(leader?.lease ?? 0n)]);
   expect(await nextOf(leaders)).toBe('no leader');
 });
 

@@ -113,14 +113,14 @@ test('a worker that has lost its lease starts none of its jobs, and reports each
 test('a handler that returns because its job is lost has not finished it, and the process is warned', async () => {
   await withJobs(1, async (db) => {
     const stop = new AbortController();
-    const warned = once(process, 'warning');
+    const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
     const handle = (job: Job): void => {
       stop.abort();
       while (!job.lost.aborted) block(50);
     };
     await db.queue('q').work(handle, { ttlMs: 500, signal: stop.signal });
     expect(await db.queue('q').counts()).toMatchObject({ waiting: 1 });
-    expect(await warned).toMatchObject([{ message: expect.stringContaining('queue "q"') }]);
+    expect(await warned).toMatchObject({ message: expect.stringContaining('queue "q"') });
   });
 });
 

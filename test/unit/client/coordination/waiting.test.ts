@@ -23,7 +23,9 @@ function beginOutage({ node }: StoreNode): () => void {
     ...script,
     write: ({ id }, to) => to.send(failedResponse(id, 'NO_QUORUM')),
     read: ({ id }, to) => to.send(failedResponse(id, 'NO_QUORUM')),
-    watch: ({ id, type }, to) => void (type === 'watch' && to.send(failedResponse(id, 'NO_QUORUM'))),
+    watch: ({ id, type }, to) => {
+      if (type === 'watch') to.send(failedResponse(id, 'NO_QUORUM'));
+    },
   };
   for (const connection of node.connections) connection.destroy();
   return () => void (node.script = script);
