@@ -23,7 +23,8 @@ const FIRST_EXPORTS = ['connect', 'Db'];
 const OPTIONS = {
   name: 'API reference',
   entryPoints: [...ENTRY_POINTS.keys()].map((directory) => path.join(ROOT, 'src', directory, 'index.ts')),
-  tsconfig: path.join(ROOT, 'tsconfig.build.json'),
+  // TypeDoc's compiler rejects the library `es2026`, so this file cannot extend the repository's.
+  tsconfig: path.join(import.meta.dirname, 'tsconfig.typedoc.json'),
   // The repository checks its types with a newer compiler than TypeDoc supports.
   skipErrorChecking: true,
   excludeExternals: true,
