@@ -13,7 +13,9 @@ vitest.afterAll(async () => {
   await cluster.close();
 });
 
+// @ts-expect-error The suite's types name vitest 4, but it uses nothing that vitest 5 has removed.
 keyvTestSuite(vitest, Keyv, () => new KeyvStore(db));
+// @ts-expect-error As above.
 keyvIteratorTests(vitest, Keyv, () => new KeyvStore(db));
 
 vitest.test('the cluster deletes an expired value that no client reads again', async () => {

@@ -153,10 +153,13 @@ function keyvCases(backend) {
       await keyv.set('key', value);
       equal([await keyv.get('key'), await keyv.has('key')], [value, true]);
     }
-    for (const ttl of [0, null, '60000', 2 ** 45]) {
+    for (const ttl of [null, '60000', 2 ** 45]) {
       await keyv.set('key', ttl, ttl);
       equal(await keyv.get('key'), ttl);
     }
+    // Since 6.3, Keyv deletes a key with a TTL of 0. Before, the key did not expire.
+    await keyv.set('key', 0, 0);
+    equal(await keyv.get('key'), KEYV_MAJOR >= 6 ? undefined : 0);
   });
 
   test('batches may be larger than a transaction, and may name missing keys', async (t) => {
