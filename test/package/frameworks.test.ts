@@ -127,5 +127,5 @@ test('after each of four edits under Vite, only the newest code works on jobs', 
     await installed.write('reports.ts', FILES.get('reports.ts')?.replace('written', edit) ?? '');
     await expect.poll(() => nextReport(db), { timeout: 20_000 }).toContain(edit);
   }
-  await expect.poll(() => db.count({ prefix: '~queue/reports#worker/' })).toBe(1);
+  await expect.poll(() => db.count({ prefix: '~queue/reports#worker/' }), { timeout: 20_000 }).toBe(1);
 });

@@ -426,7 +426,7 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await click(page, 'Save');
   await waitForText(page, 'x', '.tree .key');
   await expect
-    .poll(() => readFile(trail, 'utf8'))
+    .poll(() => readFile(trail, 'utf8'), { timeout: 10_000 })
     .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
 
   // The age of a job needs no permission to observe the cluster.

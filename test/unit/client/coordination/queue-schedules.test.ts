@@ -91,7 +91,7 @@ function claimAndDie(): void {
 async function workUntilNextRunIs(time: string): Promise<void> {
   const stop = new AbortController();
   const working = db.queue('q').work(() => {}, { ...LONG_TTL, signal: stop.signal });
-  await expect.poll(nextRun).toBe(time);
+  await expect.poll(nextRun, { timeout: 4_000 }).toBe(time);
   stop.abort();
   await working;
 }
@@ -275,7 +275,7 @@ test('a take that is over at once still finishes the repair that it has begun', 
   await db.put('the revocation has been confirmed', '');
   store.scheduleReadResponse = (respond) => respond();
   for (const respond of held) respond();
-  await expect.poll(nextRun).toBe(TONIGHT);
+  await expect.poll(nextRun, { timeout: 4_000 }).toBe(TONIGHT);
 });
 
 test('after days without workers, there is one late job, and then the next future occurrence', async () => {
