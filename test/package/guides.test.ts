@@ -15,7 +15,7 @@ import { type InstalledPackage, installBothPackages } from '../support/installed
 import { storeLibraries } from '../support/store-libraries.ts';
 import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 
-const DEPENDENCIES = ['tsx@4.23.18', ...storeLibraries()];
+const DEPENDENCIES = storeLibraries();
 /**
  * An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run
  * those.
@@ -109,7 +109,7 @@ describe('on an empty store', () => {
       await installed.write(file, code.replaceAll(/quorate:\/\/[\d.:,]+/gu, url));
       const expected = [...code.matchAll(/console\.log\(.*; \/\/ (.+)$/gmu)].map(([, text = '']) => text);
 
-      const running = promisify(execFile)('node', ['--import', 'tsx', file], {
+      const running = promisify(execFile)('node', [file], {
         cwd: installed.dir,
         env: { ...process.env, QUORATE_ENDPOINTS: url },
         signal,

@@ -41,7 +41,7 @@ export class Build {
 
   async #compile(file: string, source: string): Promise<void> {
     const tsconfigRaw = { compilerOptions: { verbatimModuleSyntax: true } };
-    const { code } = await transform(source, { loader: 'ts', target: 'es2023', tsconfigRaw });
+    const { code } = await transform(source, { loader: 'ts', target: 'node26', tsconfigRaw });
     const compiled = file.replace(/^src/u, 'dist').replace(/\.ts$/u, '.js');
     await writeFile(path.join(this.#dir, compiled), code.replaceAll(RELATIVE_IMPORT, '$1.js$2'));
   }

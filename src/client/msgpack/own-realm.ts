@@ -29,8 +29,9 @@ export function extensionFields(value: unknown): object | undefined {
   if (value === undefined || typeof value === 'number' || typeof value === 'bigint') return [];
   if (isA(value, 'Set')) return [...value];
   if (isA(value, 'RegExp')) return { source: value.source };
-  if (isErrorLike(value))
+  if (isErrorLike(value)) {
     return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
+  }
   return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
 }
 
