@@ -29,7 +29,7 @@ interface LockedPackage {
 const DEVELOPMENT = 'cdx:npm:package:development';
 
 /** The package with the SDK alone (pack-client.ts), and the packages whose code it installs or bundles. */
-export const CLIENT = { name: 'quorate-kv-client', contains: ['croner', 'msgpackr', 'ws'] };
+export const CLIENT = { name: 'quorate-kv-client', contains: ['@exodus/bytes', 'croner', 'msgpackr', 'ws'] };
 
 /**
  * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the

@@ -11,7 +11,7 @@
  */
 import type { Command } from 'commander';
 
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { credentialsFromUrl, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import type { Io } from '../terminal/io.ts';

@@ -3,7 +3,8 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 
-import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { fileError } from './files.ts';

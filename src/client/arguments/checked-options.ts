@@ -4,7 +4,7 @@
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';

@@ -151,12 +151,13 @@ async function untilOverdueOrEnded(
   lease: Lease,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  using undo = new DisposableStack();
+  const undo: (() => void)[] = [];
   await new Promise<void>((resolve) => {
     lease.onOverdue = resolve;
     for (const end of [signal, lease.lost]) {
       if (end?.aborted === true) resolve();
-      else undo.defer(driver.onAbort(end, () => resolve()));
+      else undo.push(driver.onAbort(end, () => resolve()));
     }
   });
+  for (const each of undo) each();
 }

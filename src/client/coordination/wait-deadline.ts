@@ -168,7 +168,7 @@ export class WaitDeadline {
     if (signal?.aborted === true) return;
     const { driver } = this.#calls;
     const terms = { ...DELETIONS, range: toKeyRange(range, undefined), from: revision + 1 };
-    using undo = new DisposableStack();
+    const undo: (() => void)[] = [];
     try {
       await new Promise<void>((resolve, reject) => {
         const wake = (): void => resolve();
@@ -181,14 +181,14 @@ export class WaitDeadline {
             if (event.type === 'delete') onDeleted(keyText(event.key)).catch(reject);
           }
         });
-        undo.defer(() => stream.close());
-        undo.defer(driver.schedule(timeoutMs, wake));
-        undo.defer(driver.onAbort(signal, wake));
-        undo.defer(driver.onAbort(lost, wake));
+        undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
+        undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));
       });
     } catch (error) {
       if (!isTransient(error)) throw error;
       await this.backOff(error);
+    } finally {
+      for (const each of undo) each();
     }
     lost.throwIfAborted();
   }

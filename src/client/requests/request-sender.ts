@@ -140,13 +140,16 @@ export class RequestSender {
   /** Waits until `work` settles, the timeout passes or the signal aborts. Rejects only if `work` rejects. */
   async waitAtMost(work: Promise<unknown>, { timeoutMs, signal }: TimeoutAndSignal): Promise<void> {
     if (signal?.aborted === true) return;
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const goOn = (): void => resolve();
-    using undo = new DisposableStack();
-    undo.defer(this.driver.schedule(timeoutMs, goOn));
-    undo.defer(this.driver.onAbort(signal, goOn));
-    work.then(goOn, reject);
-    await promise;
+    const undo: (() => void)[] = [];
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const goOn = (): void => resolve();
+        undo.push(this.driver.schedule(timeoutMs, goOn), this.driver.onAbort(signal, goOn));
+        work.then(goOn, reject);
+      });
+    } finally {
+      for (const each of undo) each();
+    }
   }
 
   /** Sleeps for `pauseMs`, or until the timeout passes or the signal aborts if that happens sooner. */

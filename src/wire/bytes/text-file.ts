@@ -37,14 +37,6 @@ export function decodePemFile(bytes: Uint8Array): string {
 }
 
 /**
- * Removes what a file adds to a single value, also by way of a variable: a byte order mark, and final line
- * breaks.
- */
-export function trimFileValue(text: string): string {
-  return text.replaceAll(/^\uFEFF|[\r\n]+$/gu, '');
-}
-
-/**
  * Whether `text` is the contents of a PEM file, as they are or in base64. Such text is sometimes given in
  * place of a path. It may be a private key, so no error may quote it.
  */
