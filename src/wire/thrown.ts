@@ -8,7 +8,7 @@
  * errors that only inherit from `Error.prototype`, and for a DOMException in Safari, Bun and jsdom.
  */
 export function isErrorLike(value: unknown): value is Error {
-  return Error.isError(value) || value instanceof Error;
+  return value instanceof Error || Error.isError(value);
 }
 
 /** Returns the message of an error, and any other thrown value as text. */

@@ -4,7 +4,8 @@
  */
 import { inspect } from 'node:util';
 
-import { isPemText, trimFileValue } from '../../wire/bytes/text-file.ts';
+import { isPemText } from '../../wire/bytes/text-file.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
 import {

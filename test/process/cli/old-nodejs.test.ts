@@ -1,4 +1,4 @@
-/** A module that is loaded first makes Node.js report an older version. */
+/** A module that is loaded first makes Node.js report an older version, and removes a newer function. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { MAIN } from './cli-process.ts';
 
-const AS_VERSION_25 = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '25.9.0' })`;
+const AS_VERSION_25 = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '25.9.0' }); delete Error.isError`;
 const MESSAGE = 'Quorate requires Node.js 26 or later, but this is Node.js 25.9.0';
 
 /** Runs Node.js in an empty directory, and returns its result with the files that it has created. */
@@ -36,12 +36,14 @@ test.each(['start --standalone --data data', 'get a', '--version'])(
   },
 );
 
-test('the file with that check has no syntax that Node.js 18 lacks', async () => {
-  const source = readText(path.relative(ROOT, MAIN));
-  const [asItIs, forVersion18] = await Promise.all(
-    ['esnext', 'node18'].map(async (target) => await transform(source, { target })),
+test.each([
+  ['the command', path.relative(ROOT, MAIN)],
+  ['the SDK', 'dist/client/index.cjs'],
+])('an older Node.js can parse %s, and so reaches its check', async (_, file) => {
+  const [asItIs, forVersion20] = await Promise.all(
+    ['esnext', 'node20'].map(async (target) => await transform(readText(file), { target })),
   );
-  expect(forVersion18?.code).toBe(asItIs?.code);
+  expect(forVersion20?.code === asItIs?.code).toBe(true);
 });
 
 test.each([

@@ -88,9 +88,9 @@ export class V8HeapMeter implements HeapMeter {
 
 /**
  * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations
- * together, and the young generation is up to four times `YOUNG_BYTES`. That error is
- * dangerous for small heaps, so each `--max-old-space-size` in `flags` is read directly. V8 uses the last one,
- * but here the smallest counts. So `NODE_OPTIONS` can still lower the limit of a node in the image or the unit.
+ * together, and the young generation is up to four times `YOUNG_BYTES`. That error is dangerous for small
+ * heaps, so each `--max-old-space-size` in `flags` is read directly. V8 uses the last one, but here the
+ * smallest counts. So `NODE_OPTIONS` can still lower the limit of a node in the image or the unit.
  */
 export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
   const sizes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=0*([1-9]\d*)/gu)];
