@@ -101,9 +101,11 @@ async function runAll({ full, named }: Options): Promise<{ outcomes: readonly Ou
   );
   // apt and Docker mostly wait for the network and the disk, so the compiler and the linter run meanwhile.
   const building = step('build', ['run', 'build']);
-  const checks = building.then(async () => (named.length === 0 ? await checkSources() : []));
+  const checks = building.then(async ({ state }) =>
+    state === 'passed' && named.length === 0 ? await checkSources() : [],
+  );
   const [, built] = await Promise.all([provide(programs, print), building]);
-  if (built.state === 'failed') return { outcomes: [built, ...(await checks)], lacks: {} };
+  if (built.state === 'failed') return { outcomes: [built], lacks: {} };
   const { outcomes, lacks } = await withMachine(wanted, async (missing, env) => {
     await checks;
     printMachine(wanted, missing);

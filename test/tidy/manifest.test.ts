@@ -52,6 +52,7 @@ test('the package says what it needs', () => {
   expect(manifest['type']).toBe('module');
   expect(manifest['license']).toBe('Apache-2.0');
   expect(record(manifest['engines'])['node']).toBe(`>=${MIN_NODEJS_MAJOR}`);
+  expect(manifest['devEngines']).toEqual({ runtime: { name: 'node', version: `>=${MIN_NODEJS_MAJOR}` } });
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 
