@@ -3,8 +3,10 @@
  * With the raw socket, Node.js would parse all received data of all connections in one event-loop turn, and
  * one MiB can contain 30,000 calls.
  *
- * Two things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
+ * Three things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
  * - The `:authority` header is replaced (replace-authority.ts).
+ * - RST_STREAM frames get the code CANCEL. After NO_ERROR, Node.js 26.0 never closes a stream whose response
+ *   waits for flow control, which blocks the later responses of the connection.
  * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.68,
  *   which early releases of Node.js 26 have, gives up a connection after 1,000 of them.
  *
@@ -43,6 +45,9 @@ const PREFACE_BYTES = 24;
 const MAX_FRAME_BYTES = 16 * 1024;
 const DATA_FRAME = 0;
 const HEADERS_FRAME = 1;
+const RESET_FRAME = 3;
+const RESET_PAYLOAD_BYTES = 4;
+const CANCEL_CODE = 8;
 const GOAWAY_FRAME = 7;
 const WINDOW_UPDATE_FRAME = 8;
 const CONTINUATION_FRAME = 9;
@@ -161,11 +166,13 @@ export class ThrottledSocket extends Duplex {
       const frameEnd = end + FRAME_HEADER_BYTES + payloadBytes;
       const isLate = type === DATA_FRAME && this.#host.isClosed(streamId);
       // The HTTP/2 server closes the connection if a frame has an invalid size.
-      if ((isLate || type === HEADERS_FRAME) && payloadBytes <= MAX_FRAME_BYTES) {
+      const isReset = type === RESET_FRAME && payloadBytes === RESET_PAYLOAD_BYTES;
+      if ((isReset || isLate || type === HEADERS_FRAME) && payloadBytes <= MAX_FRAME_BYTES) {
         if (frameEnd > received.length) break;
         const frame = received.subarray(end, frameEnd);
         if (isLate) this.#removedBytes += payloadBytes;
-        const changed = type === HEADERS_FRAME ? replaceAuthority(frame) : NO_BYTES;
+        if (isReset) frame.writeUInt32BE(CANCEL_CODE, FRAME_HEADER_BYTES);
+        const changed = isLate ? NO_BYTES : isReset ? frame : replaceAuthority(frame);
         if (changed !== frame) {
           parts.push(received.subarray(unchangedAt, end), changed);
           unchangedAt = frameEnd;

@@ -56,6 +56,23 @@ test('no piece is prepared while the HTTP/2 server does not read, because it wou
   expect(pieces).toEqual([16, 4]);
 });
 
+test('a stream that is reset with NO_ERROR counts as canceled, even if the frame arrives in two parts', async () => {
+  const socket = new Socket();
+  const paced = new ThrottledSocket(socket, {
+    turn: async () => {},
+    remainingUs: () => 0,
+    isClosed: () => false,
+  });
+  socket.emit('data', PREFACE);
+  await once(paced, 'data');
+  const header = [0, 0, 4, 3, 0, 0, 0, 0, 1];
+  const passedOn = once(paced, 'data');
+  socket.emit('data', Buffer.of(...header, 0));
+  await setImmediate();
+  socket.emit('data', Buffer.of(0, 0, 0));
+  expect(await passedOn).toEqual([Buffer.of(...header, 0, 0, 0, 8)]);
+});
+
 test('a response and its status are sent in one write', async () => {
   const http2 = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     stream.resume().respond({}, { waitForTrailers: true });
