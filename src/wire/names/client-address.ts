@@ -25,7 +25,9 @@ export function unmapIpv4(address: string): string {
  */
 export function ipv4AddressOrIpv6Prefix(address: string): string {
   const plain = unmapIpv4(address);
-  if (plain === '::1' || plain.startsWith('fe80:') || !ipaddr.IPv6.isValid(plain)) return plain;
-  const groups = ipaddr.IPv6.parse(plain).parts.slice(0, NETWORK_GROUPS);
+  // The library rejects some valid zones, such as `%eth0.100`.
+  const [withoutZone = ''] = plain.split('%');
+  if (plain === '::1' || plain.startsWith('fe80:') || !ipaddr.IPv6.isValid(withoutZone)) return plain;
+  const groups = ipaddr.IPv6.parse(withoutZone).parts.slice(0, NETWORK_GROUPS);
   return `${groups.map((group) => group.toString(16)).join(':')}::/64`;
 }
