@@ -1,4 +1,4 @@
-/** Formats durations, sizes and lists for people. Numbers are rounded down. */
+/** Formats durations, sizes and lists for people. By default, numbers are rounded down. */
 import { UNITS } from './units.ts';
 
 const { s: SECOND, m: MINUTE, h: HOUR, d: DAY } = UNITS.duration;
@@ -13,10 +13,10 @@ export function formatDuration(ms: number): string {
   return formatTwoUnits(ms, [DAY, 'd'], [HOUR, 'h']);
 }
 
-/** Formats a size in the largest binary unit: `640 B`, `1.9 GiB`, `74 GiB`. */
-export function formatSize(bytes: number): string {
+/** Formats a size in the largest binary unit: `640 B`, `1.9 GiB`, `74 GiB`. Round a requirement up. */
+export function formatSize(bytes: number, round = Math.floor): string {
   const [name, unitBytes] = SIZE_UNITS.findLast(([, each]) => bytes >= each) ?? ['B', 1];
-  return `${divide(bytes, unitBytes)} ${name}`;
+  return `${divide(bytes, unitBytes, round)} ${name}`;
 }
 
 /** Joins names as in a sentence: `a`, `a and b`, `a, b and c`. */
@@ -26,8 +26,8 @@ export function formatList(names: readonly string[]): string {
 }
 
 /** Returns the quotient with one decimal below 10, and with none above. */
-function divide(amount: number, unit: number): number {
-  return amount < 10 * unit ? Math.floor((10 * amount) / unit) / 10 : Math.floor(amount / unit);
+function divide(amount: number, unit: number, round = Math.floor): number {
+  return amount < 10 * unit ? round((10 * amount) / unit) / 10 : round(amount / unit);
 }
 
 type Unit = readonly [ms: number, name: string];

@@ -104,7 +104,7 @@ export function checkSnapshots({ responding }: HealthCheckInput): readonly Findi
 }
 
 function formatNeededSpace({ reserveBytes }: NodeStatus): string {
-  return formatSize(LOW_SPACE_CLEAR_FACTOR * reserveBytes);
+  return formatSize(LOW_SPACE_CLEAR_FACTOR * reserveBytes, Math.ceil);
 }
 
 /** Returns the voters that are low on space or memory, if the leader rejects writes that grow the store. */

@@ -27,6 +27,10 @@ test.each([
   expect(formatSize(bytes)).toBe(text);
 });
 
+test('a required size can be rounded up', () => {
+  expect(formatSize(1.09 * 2 ** 30, Math.ceil)).toBe('1.1 GiB');
+});
+
 test('names are joined as in a sentence', () => {
   expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(formatList)).toEqual([
     '',

@@ -87,7 +87,7 @@ export class DiskMonitor {
   }
 
   get #spaceNeededMessage(): string {
-    return `${formatSize(minFreeBytesToStart(this.#settings.diskReserveBytes))} of free disk space`;
+    return `${formatSize(minFreeBytesToStart(this.#settings.diskReserveBytes), Math.ceil)} of free disk space`;
   }
 
   /**
