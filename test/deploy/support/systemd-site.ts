@@ -4,6 +4,7 @@
  * and have no other network.
  */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { chmod, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -11,13 +12,13 @@ import path from 'node:path';
 import { programFiles } from '../../../src/testing/containers/image-files.ts';
 import { LABEL } from '../../support/engine/cleanup.ts';
 import { attempt, run } from '../../support/engine/command.ts';
-import { findProgram } from '../../support/engine/system-packages.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { packServer } from '../../support/versions/server-archive.ts';
 
 const TERMINAL = 'terminal';
 /** Units of this machine that would change its kernel or disks. The container's targets do not start them. */
 const WITHOUT_WANTS = ['sysinit', 'local-fs', 'sockets', 'timers'];
+const SYSTEM_NPM = '/usr/bin/npm';
 
 /**
  * systemd needs a tree of control groups for itself. Where Docker uses version 1, there is none, so the
@@ -92,14 +93,14 @@ export class SystemdSite implements AsyncDisposable {
 
   async #boot(machine: string, network: readonly string[]): Promise<void> {
     const container = `${this.#name}-${machine}`;
-    const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
     // A build of Node.js from conda-forge has libraries of its own.
     const nodejs = (await programFiles('node', process.execPath))
       .filter(([target]) => target.startsWith('/usr/local/'))
       .map(([target, source]) => `${source}:${target}:ro`);
     const mounts = ['/usr:/usr:ro', ...nodejs];
     const empty = WITHOUT_WANTS.map((target) => `/usr/lib/systemd/system/${target}.target.wants`);
-    if (npm.startsWith('/usr/') && !npm.startsWith('/usr/local/')) empty.push(npm);
+    // The hosts need no npm. One in /usr/local is hidden with that whole directory.
+    if (existsSync(SYSTEM_NPM)) empty.push(path.resolve(await realpath(SYSTEM_NPM), '../..'));
     const permissions = ['seccomp=unconfined', 'apparmor=unconfined', 'systempaths=unconfined'];
     const options = [
       ['--detach', '--tty', '--name', container, '--label', `${LABEL}=${this.#name}`],
