@@ -1,9 +1,9 @@
 /**
  * Tests the server archive on arm64, emulated by QEMU:
- * `node scripts/campaigns/arm64.ts [ARCHIVE]`
+ * `node scripts/campaigns/arm64.ts NODE [ARCHIVE]`
  *
- * Without an argument, it packs the current build. It needs Debian on x64, and fetches Node.js from Debian
- * sid.
+ * NODE is the file `bin/node` of Node.js 26 for Linux on arm64, as nodejs.org offers it. Without ARCHIVE, it
+ * packs the current build. It needs Debian on x64, and fetches the C libraries for arm64 from Debian sid.
  *
  * In a mixed cluster, a leader of each architecture is killed during writes. All nodes must end with every
  * acknowledged write and the same digest. Then each architecture restores and serves the other's backup.
@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Db } from 'quorate-kv';
 
+import { shellQuote } from '../../src/wire/bytes/printable.ts';
 import { run } from '../../test/support/engine/command.ts';
 import { provide } from '../../test/support/engine/system-packages.ts';
 import { Cluster } from '../../test/support/harness/cluster.ts';
@@ -35,11 +36,14 @@ interface Platform {
 type Writes = Map<string, number>;
 
 const QEMU = { program: 'qemu-aarch64-static', packages: ['qemu-user-static'] };
-const ARM64_ROOT = path.join(CACHE, 'nodejs-arm64');
+const ARM64_ROOT = path.join(CACHE, 'libraries-arm64');
 /** The load is bounded, because an emulated node cannot keep up with a native majority. */
 const WRITES_PER_PHASE = 50;
 /** Emulated code is many times slower. */
 const TIMEOUT_MS = 300_000;
+
+const [nodejsForArm64 = '', archive] = process.argv.slice(2);
+assert(existsSync(nodejsForArm64), 'usage: node scripts/campaigns/arm64.ts NODE [ARCHIVE]');
 
 const dir = await mkdtemp(path.join(tmpdir(), 'quorate-arm64-'));
 const main = path.join(dir, 'bin/quorate');
@@ -56,11 +60,11 @@ try {
 
 async function prepare() {
   assert.deepEqual(await provide([QEMU], print), [], 'install qemu-user-static');
-  if (!existsSync(ARM64_ROOT)) await unpackFromSid('nodejs', ARM64_ROOT, 'arm64');
+  if (!existsSync(ARM64_ROOT)) await unpackFromSid(['libstdc++6', 'libatomic1'], ARM64_ROOT, 'arm64');
   const emulate = `${QEMU.program} -cpu cortex-a72 -L "$root" "$root/usr/lib/ld-linux-aarch64.so.1"`;
-  const script = `#!/bin/sh\nroot='${ARM64_ROOT}'\nexec ${emulate} "$root/usr/bin/node" "$@"\n`;
+  const script = `#!/bin/sh\nroot='${ARM64_ROOT}'\nexec ${emulate} ${shellQuote(path.resolve(nodejsForArm64))} "$@"\n`;
   await writeFile(arm64.nodejs, script, { mode: 0o755 });
-  await run('tar', ['-xzf', process.argv[2] ?? (await packServer(dir)), '--strip-components=1', '-C', dir]);
+  await run('tar', ['-xzf', archive ?? (await packServer(dir)), '--strip-components=1', '-C', dir]);
   for (const { name, nodejs } of [x64, arm64]) {
     const load = 'require("level"); require("msgpackr-extract"); [process.arch, process.version].join(" ")';
     const found = (await run(nodejs, ['-p', load], { cwd: dir })).trim();

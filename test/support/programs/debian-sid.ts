@@ -10,11 +10,11 @@ const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const APT_TIMEOUT_MS = 120_000;
 
 /**
- * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so the machine
+ * Unpacks packages into `target`. apt gets a list of sources and package lists of its own, so the machine
  * never learns of the unstable release. For a foreign `architecture`, the dependencies are unpacked too.
  */
 export async function unpackFromSid(
-  debianPackage: string,
+  packages: readonly string[],
   target: string,
   architecture?: string,
 ): Promise<void> {
@@ -38,7 +38,11 @@ export async function unpackFromSid(
     await run('apt-get', ['update', '-qq', ...settings], options);
     const download =
       architecture === undefined ? ['download'] : ['install', '--download-only', '--no-install-recommends'];
-    await run('apt-get', [...download, `${debianPackage}/sid`, '-qq', ...settings], options);
+    await run(
+      'apt-get',
+      [...download, ...packages.map((name) => `${name}/sid`), '-qq', ...settings],
+      options,
+    );
     const archives = (await readdir(dir)).filter((name) => name.endsWith('.deb'));
     for (const archive of archives) await run('dpkg-deb', ['-x', archive, 'unpacked'], options);
     await rename(path.join(dir, 'unpacked'), target).catch((error: unknown) => {

@@ -25,7 +25,7 @@ const UNPACKED_CLIENT = path.join(CACHE, 'etcd-client');
 /** Falls back to the installed etcd, and rejects if there is none. */
 export async function newestEtcd(): Promise<Etcd> {
   try {
-    if (!existsSync(UNPACKED)) await unpackFromSid('etcd-server', UNPACKED);
+    if (!existsSync(UNPACKED)) await unpackFromSid(['etcd-server'], UNPACKED);
     return await describeEtcd(path.join(UNPACKED, 'usr/bin/etcd'));
   } catch (cause) {
     const whyNotNewest = linesOf(String(cause)).at(-1) ?? '';
@@ -39,7 +39,7 @@ export async function newestEtcd(): Promise<Etcd> {
 
 /** Returns the path of the newest `etcdctl`. Rejects if it cannot be downloaded. */
 export async function newestEtcdctl(): Promise<string> {
-  if (!existsSync(UNPACKED_CLIENT)) await unpackFromSid('etcd-client', UNPACKED_CLIENT);
+  if (!existsSync(UNPACKED_CLIENT)) await unpackFromSid(['etcd-client'], UNPACKED_CLIENT);
   return path.join(UNPACKED_CLIENT, 'usr/bin/etcdctl');
 }
 
