@@ -142,7 +142,7 @@ test('the doctor names a connected client whose certificate expires tomorrow, un
   const db = await connectFor('1');
   expect(await doctor()).toMatchObject({
     code: 7,
-    out: expect.stringMatching(/the certificate of client client at \S+ expires in 24 h/u),
+    out: expect.stringMatching(/the certificate of client client at \S+ expires in 23 h 5\d min/u),
   });
   await db.close();
   await connectFor('90');
