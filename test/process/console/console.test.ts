@@ -74,7 +74,7 @@ test('with the keyboard alone, a user finds when a key changed and what it was, 
   await waitForText(page, '"id": 9007199254740993', '.value');
   await checkLayout(page, 'value');
   await choose(page, 'History');
-  await waitForText(page, /Modified about \d+ s ago/u, '.versions');
+  await waitForText(page, /Modified about [\d.]+ m?s ago/u, '.versions');
   await waitForText(page, '"pool": 20,', '.removed');
   await checkLayout(page, 'history');
   await choose(page, 'Revert to this version');
@@ -433,7 +433,7 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await using ada = await connect(secured.endpoints, { user: 'ada', password: 'secret-word' });
   await ada.queue('app/mails').push('hello');
   await page.evaluate(`location.hash = '#/queues?queue=app/mails'`);
-  await waitForText(page, /Oldest job age: \d+ s/u);
+  await waitForText(page, /Oldest job age: [\d.]+ m?s/u);
 
   await page.getByRole('link', { name: 'Locks' }).click();
   await waitForText(page, 'only these semaphores');

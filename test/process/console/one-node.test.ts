@@ -87,7 +87,7 @@ test.for(['its own port', 'a tunnel'])(
     await waitForText(page, 'No backup yet');
     await click(page, 'Back up');
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
-    await waitForText(page, /Last backup \d+ s ago/u);
+    await waitForText(page, /Last backup [\d.]+ m?s ago/u);
     await waitForText(page, other.id, '#leaders');
     await checkLayout(page, 'single-node');
     expect(await page.evaluate('[...warnings]')).toEqual([]);
