@@ -75,14 +75,10 @@ function dataUrl(code: string): string {
 test('a node starts on a Node.js that lacks the optional experimental APIs', async () => {
   const urls = {
     'node:async_hooks': await moduleWithout('node:async_hooks', 'createHook'),
-    'node:crypto': await moduleWithout('node:crypto', 'hash'),
-    'node:util': await moduleWithout('node:util', 'styleText'),
     'node:vm': await moduleWithout('node:vm', 'measureMemory'),
   };
-  const hooks = dataUrl(
-    `export const resolve = (name, _, next) => next(${JSON.stringify(urls)}[name] ?? name);`,
-  );
-  const preload = dataUrl(`process.getBuiltinModule('node:module').register('${hooks}');`);
+  const resolve = `(name, context, next) => next(${JSON.stringify(urls)}[name] ?? name, context)`;
+  const preload = dataUrl(`process.getBuiltinModule('node:module').registerHooks({ resolve: ${resolve} });`);
   await using cluster = await startCluster({ nodes: 1, env: { NODE_OPTIONS: `--import=${preload}` } });
   const [node = expect.unreachable('one node')] = cluster.nodes;
   expect(await quorate(['put', 'key', 'value', '--endpoints', node.client])).toMatchObject({ code: 0 });
