@@ -9,5 +9,10 @@ export { StateRestorer } from './restore.ts';
 export type { MemoryOptions } from './rows/memory-options.ts';
 export { ALL_IN_MEMORY } from './rows/memory-options.ts';
 export type { StateCapture } from './state/capture.ts';
-export { type ExpiredCounts, MAX_FIRST_REVISION, revisionFromTimestamp } from './state/new-cluster.ts';
+export {
+  type ExpiredCounts,
+  isPlausibleTimeOfDay,
+  MAX_FIRST_REVISION,
+  revisionFromTimestamp,
+} from './state/new-cluster.ts';
 export { createStateMachine, type StateMachine } from './state-machine.ts';

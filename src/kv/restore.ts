@@ -48,6 +48,9 @@ export class StateRestorer {
       case 'leaseLimit':
         this.#state.tables.leaseLimit.set(row.maxLeases);
         break;
+      case 'clocks':
+        this.#state.tables.clocks.restore(row);
+        break;
       case 'session':
       case 'storedResponse':
         this.#addToSessions(row);

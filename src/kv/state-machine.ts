@@ -14,7 +14,7 @@ import type {
   Revision,
 } from './contract/operation-and-query-types.ts';
 import type { Principal, SenderIdentity } from './contract/principal.ts';
-import type { CommittedRequest, PageLimits } from './contract/request.ts';
+import type { CommittedBatch, CommittedRequest, PageLimits } from './contract/request.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import { WorkCounters } from './cost/meter.ts';
@@ -38,7 +38,9 @@ import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { StateCapture } from './state/capture.ts';
 import type { RecordOrder } from './state/captured-history.ts';
 import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import { NEWEST_RULES, RULES } from './state/rules.ts';
 import { KvState } from './state/state.ts';
+import { type DeadlineClocks } from './tables/deadline-clocks.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 
@@ -53,6 +55,11 @@ const NO_TERM = 0;
  * equally long.
  */
 const DEFRAG_COST_PER_EVENT = 10;
+
+interface EntryPosition {
+  readonly index: number;
+  readonly term: number;
+}
 
 /**
  * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the
@@ -108,6 +115,11 @@ export class StateMachine {
     return this.#state.clusterTimeMs;
   }
 
+  /** The clocks by which keys expire. */
+  get clocks(): Pick<DeadlineClocks, 'outageMs' | 'withRemainingMs'> {
+    return this.#state.tables.clocks;
+  }
+
   /** The users, roles, tokens and revocations. Every change replaces this object. */
   get access(): AccessState {
     return this.#state.tables.access.current;
@@ -146,10 +158,16 @@ export class StateMachine {
     return this.#state.tables.sessions.size;
   }
 
+  /** Applies a log entry, and returns the responses to its requests. `index` must be `appliedIndex + 1`. */
+  applyBatch(position: EntryPosition, batch: CommittedBatch): OperationResponse[] {
+    const responses = this.begin(position, batch);
+    while (responses.length < batch.requests.length && this.isUnfinished) this.advance(1);
+    return responses;
+  }
+
   /**
-   * Applies the requests of one entry in order and returns their responses. `index` must be
-   * `appliedIndex + 1`. `term` is the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do
-   * nothing.
+   * Applies requests that come from no log, by the newest rules. If `term` is omitted, `leaseExpire` and
+   * `sessionExpire` do nothing.
    */
   apply(
     index: number,
@@ -157,13 +175,11 @@ export class StateMachine {
     requests: readonly CommittedRequest[],
     term = NO_TERM,
   ): OperationResponse[] {
-    const responses = this.begin(index, clusterTimeMs, requests, term);
-    while (responses.length < requests.length && this.isUnfinished) this.advance(1);
-    return responses;
+    return this.applyBatch({ index, term }, { rules: NEWEST_RULES, clusterTimeMs, requests });
   }
 
   /**
-   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only
+   * Like `applyBatch`, but may return before a long entry is fully executed. The returned array then holds only
    * the responses so far. Call `advance` to continue the entry and to append the remaining responses to that
    * array.
    *
@@ -171,15 +187,15 @@ export class StateMachine {
    * the response. If no client waits, the values in the response may be replaced by zeros of the same length.
    */
   begin(
-    index: number,
-    clusterTimeMs: number,
-    requests: readonly CommittedRequest[],
-    term: number,
+    { index, term }: EntryPosition,
+    { rules, clusterTimeMs, realTime, requests }: CommittedBatch,
     isAwaited: (ordinal: number) => boolean = () => true,
   ): OperationResponse[] {
     const responses: OperationResponse[] = [];
     this.#state.unfinished.finish();
     this.#state.beginEntry(index, clusterTimeMs, term);
+    this.#state.rules = RULES[rules];
+    if (realTime !== undefined) this.#state.tables.clocks.advance(this.clusterTimeMs, realTime);
     this.#state.unfinished.begin(executeEntryRequests(this.#state, requests, responses, isAwaited));
     return responses;
   }

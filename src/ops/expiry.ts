@@ -1,9 +1,8 @@
 /**
- * Keys that expire. A put or increment with `ttlMs` gives its record a deadline in cluster time. Like a
+ * Keys that expire. A put or increment with `ttlMs` gives its record a deadline (kv/tables/deadline-clocks.ts). Like a
  * lease, the record outlives its deadline until the leader commits a `keyExpire`. Until then it can be read
  * and written as usual.
  */
-import type { KvRecord } from './records.ts';
 import { defineOp } from './spec.ts';
 
 /** The longest TTL in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
@@ -25,14 +24,3 @@ export const keyExpire = defineOp({
   request: { limit: 'count' },
   response: { deleted: 'count' },
 });
-
-/**
- * Returns the record as a client gets it at the cluster time `nowMs`: with the time that it has left, if it
- * expires.
- */
-export function withRemainingMs(record: KvRecord, nowMs: number): KvRecord {
-  const { key, value, createRevision, modRevision, version, lease, deadlineMs } = record;
-  if (deadlineMs === undefined) return record;
-  const remainingMs = Math.max(0, deadlineMs - nowMs);
-  return { key, value, createRevision, modRevision, version, lease, deadlineMs, remainingMs };
-}

@@ -74,6 +74,8 @@ export const DEFAULT_RETRY = { maxAttempts: 5, backoffMs: 1_000, maxBackoffMs: 3
 export const ABANDONED_ERROR = 'the worker stopped or disconnected before finishing the job';
 
 const MAX_DATE_MS = 8.64e15;
+/** A time in the year 6429. */
+const MAX_RUN_AT_MS = 2 ** 47;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
 const JOB_ID = /^(\d{16})-(\d{5})$/u;
 const WORKER_ID = /^\d{20}$/u;
@@ -190,6 +192,11 @@ export function parseJobState(json: string): JobState {
     runsAlone: fields['runsAlone'] === true || undefined,
     ...retrySettingsOf(fields),
   };
+}
+
+/** Returns the `runAtMs` in the settings of a push, in milliseconds since 1970. It is not stored in the state. */
+export function parseRunAtMs(json: string): number | undefined {
+  return json.includes('"runAtMs"') ? countOf(parseFields(json)['runAtMs'], MAX_RUN_AT_MS) : undefined;
 }
 
 export function parseWorkerState(json: string): WorkerState {

@@ -22,7 +22,7 @@ export const MAX_CLAIMS = 10_000;
 /** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
 export const WAKE_TIMEOUT_MS = 500;
 /**
- * The number of workers whose loads a push or take compares. A larger queue is sampled, so that the cost does
+ * The number of idle workers that a push or take compares. A larger queue is sampled, so that the cost does
  * not grow with its workers (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing").
  */
 export const WORKER_SAMPLE_SIZE = 16;
@@ -58,7 +58,10 @@ export const queuePush = defineWrite({
   request: {
     key: 'queue',
     value: 'value',
-    /** The first `JobState` as JSON: the job's type and retry settings. */
+    /**
+     * The first `JobState` as JSON: the job's type and retry settings. From feature level 0.4, its field
+     * `runAtMs` replaces `delayMs` if the cluster knows the time of day.
+     */
     settings: 'note',
     delayMs: 'delayMs',
     /**

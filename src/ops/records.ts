@@ -18,8 +18,8 @@ export interface KvRecord {
   readonly version: number;
   readonly lease: bigint;
   /**
-   * The cluster time from which the record is due to expire (expiry.ts); missing if it does not expire. It
-   * has no lease then.
+   * When the record is due to expire (expiry.ts), in which case it has no lease. A stored record has it on
+   * one of the clocks of kv/tables/deadline-clocks.ts, and a client gets it in cluster time.
    */
   readonly deadlineMs?: number;
   /**

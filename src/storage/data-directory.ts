@@ -555,11 +555,17 @@ export class DataDirectory {
       snapshots: this.#snapshots,
       incarnation: this.#identity.incarnation,
       genesisMembership,
+      earlierLog: this.#identity.earlierLog,
       schedule: options.schedule,
       warn: (message) => this.#warnings.push(message),
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
+    // This is the whole migration from an earlier format. It precedes the first write to the log.
+    const { earlierLog } = this.#log;
+    if (earlierLog !== undefined && earlierLog.lastTerm !== this.#identity.earlierLog?.lastTerm) {
+      await this.#updateIdentityFile({ earlierLog });
+    }
     // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the
     // original cluster's.
     const { genesis, memberSince } = this.#identity;

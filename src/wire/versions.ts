@@ -19,10 +19,13 @@ export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
  * formats (docs/internals/storage.md#feature-levels). It is named after the release that introduced it: 3 is
  * 0.3, and 1000 is 1.0.
  */
-export const FEATURE_LEVELS: VersionRange = { min: 3, max: 3 };
+export const FEATURE_LEVELS: VersionRange = { min: 3, max: 4 };
 
-/** The feature level (the version of the peer protocol and data formats) with which a new cluster starts. */
+/** The feature level of a cluster whose log has not raised it. */
 export const INITIAL_FEATURE_LEVEL = 3;
+
+/** From this level on, entries name their rules and carry real time, and nodes exchange their time of day. */
+export const LEVEL_0_4 = 4;
 
 /** Returns the Quorate release that introduced a feature level; for example, `0.3` for level 3. */
 export function releaseForFeatureLevel(level: number): string {

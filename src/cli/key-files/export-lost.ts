@@ -144,7 +144,7 @@ async function describeChange(db: Db, state: LostState, change: LostChange): Pro
     value: record && bytesToJson(record.value),
     before: before && bytesToJson(before.value),
     modRevision: record?.modRevision,
-    remainingMs: remainingMsOf(state, record),
+    remainingMs: record === null ? undefined : state.remainingMsOf(record),
     lease: record === null || record.lease === 0n ? undefined : String(record.lease),
     current:
       current === undefined ? null : { value: bytesToJson(current.value), modRevision: current.modRevision },
@@ -161,17 +161,12 @@ function describeJob(state: LostState, item: string): object {
   const dir = STATE_DIRECTORIES.find((each) => find(each) !== null);
   if (dir === undefined) return { status: null };
   const { type, maxAttempts, backoffMs, maxBackoffMs } = parseJobState(textIn(dir));
-  const delayMs = remainingMsOf(state, find('delayed'));
+  const delayMs = find('delayed')?.remainingMs;
   const dedupId = textIn('dedupId') || undefined;
   return {
     status: statusOfDirectory(dir),
     options: { type, maxAttempts, backoffMs, maxBackoffMs, delayMs, dedupId },
   };
-}
-
-/** Returns the TTL that was left at the end of the lost history; undefined if the record has none. */
-function remainingMsOf({ clusterTimeMs }: LostState, record: LostRecord | null): number | undefined {
-  return record?.deadlineMs === undefined ? undefined : Math.max(0, record.deadlineMs - clusterTimeMs);
 }
 
 /** An earlier export may be the last copy of the writes of a directory that was removed. */

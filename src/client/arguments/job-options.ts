@@ -55,8 +55,8 @@ export interface JobOptions extends RetryOptions {
   readonly delayMs?: number | undefined;
 
   /**
-   * The earliest start time, as a `Date` or in milliseconds since the Unix epoch. The SDK converts it to a
-   * delay using the local clock. Cannot be combined with `delayMs`.
+   * The earliest start time, as a `Date` or in milliseconds since the Unix epoch. The clocks of the nodes
+   * decide when it is reached. Jobs with the same `runAt` start in push order. Cannot be combined with `delayMs`.
    *
    * @defaultValue now
    */
@@ -151,12 +151,15 @@ export function toPush<In>(
   options: JobOptions & FenceOptions,
 ): PushOperation {
   const settings = { ...defaults, ...checkRetryOptions(options), type: checkJobType(options.type) };
+  // The cluster uses the delay for a `runAt` only at feature level 0.3, or if it does not know the time of day.
+  const delayMs = delayOf(options, wallMs());
+  const runAtMs = options.runAt === undefined ? undefined : Math.ceil(options.runAt.valueOf());
   return {
     type: 'queuePush',
     key,
     value: view.value(value),
-    settings: encoder.encode(JSON.stringify(settings)),
-    delayMs: delayOf(options, wallMs()),
+    settings: encoder.encode(JSON.stringify({ ...settings, runAtMs })),
+    delayMs,
     ...toDedupFields(options),
     ...toFenceField(options, view),
   };

@@ -1,5 +1,6 @@
 import type { Operation } from './operation-and-query-types.ts';
 import type { SenderIdentity } from './principal.ts';
+import type { RulesName } from './rules.ts';
 
 /**
  * Orders a write after earlier writes of its session (WRITE-5). Each is given by its distance: this write's
@@ -30,6 +31,30 @@ export interface CommittedRequest extends SenderIdentity {
    */
   readonly weight?: number;
   readonly operation: Operation;
+}
+
+/** The content of a log entry. */
+export interface CommittedBatch {
+  readonly rules: RulesName;
+  /** The leader's timestamp; 0 for an entry that is no command. */
+  readonly clusterTimeMs: number;
+  /** Present in a command from feature level 0.4 on. */
+  readonly realTime?: RealTime | undefined;
+  readonly requests: readonly CommittedRequest[];
+}
+
+/** What the leader knew of real time when it stamped an entry (tables/deadline-clocks.ts). */
+export interface RealTime {
+  /** A lower bound on how long cluster time has paused since the previous command; null if another leader's. */
+  readonly pausedMs: number | null;
+  /** Null unless a majority of the voters has told the leader a plausible time. */
+  readonly timeOfDay: TimeOfDayBounds | null;
+}
+
+/** In milliseconds since 1970. They hold if a majority of the voters' clocks is correct. */
+export interface TimeOfDayBounds {
+  readonly earliestMs: number;
+  readonly latestMs: number;
 }
 
 export interface PageLimits {

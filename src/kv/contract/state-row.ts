@@ -55,6 +55,17 @@ export interface TableRows {
   readonly leases: { readonly type: 'lease'; readonly principal: Principal } & LeaseFields;
   /** Missing while the limit is the default. */
   readonly leaseLimit: { readonly type: 'leaseLimit'; readonly maxLeases: number };
+  /** See tables/deadline-clocks.ts. Missing below feature level 0.4. A time of day is 0 if it is unknown. */
+  readonly clocks: {
+    readonly type: 'clocks';
+    /** The cluster time of the last entry, at which the other fields had these values. */
+    readonly atMs: number;
+    readonly outageMs: number;
+    /** The best lower bound, which decides when a job with `runAt` is due. */
+    readonly timeOfDayMs: number;
+    /** The upper bound, from which the next outage is measured. */
+    readonly latestTimeOfDayMs: number;
+  };
   readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
   /**

@@ -1,7 +1,7 @@
 /**
  * Defines what is hashed for the digest of the state. Each kind of row has its own hash seed, so that a lease
  * and a session, for example, hash differently even if their bytes are equal. All nodes must hash the same
- * way, so any change here must increase `STATE_DIGEST_FORMAT`.
+ * way, so a change to the hash of an existing row must increase `STATE_DIGEST_FORMAT`.
  */
 import { isMapped } from '../../base/mapped-bytes.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -17,7 +17,7 @@ import type { CanonicalEncoder } from './canonical-encoder.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 
 /**
- * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare
+ * The version of the state digest's format. Increase it whenever an existing state gets another digest. Nodes compare
  * their digests only if they have the same version.
  */
 export const STATE_DIGEST_FORMAT = 5;
@@ -41,6 +41,7 @@ const SEEDS = {
   sharedLease: 15,
   inheritedSharedLease: 16,
   login: 17,
+  clocks: 18,
 } as const;
 
 /**
@@ -187,6 +188,14 @@ export function hashLogin({ id, userId, expiresAtMs, deadlineMs }: TableRows['lo
 
 export function hashLeaseLimit(maxLeases: number): Hash128 {
   return hashNumbersAndBytes(SEEDS.leaseLimit, [maxLeases], new Uint8Array(0));
+}
+
+export function hashClocks({ atMs, outageMs, timeOfDayMs, latestTimeOfDayMs }: TableRows['clocks']): Hash128 {
+  return hashNumbersAndBytes(
+    SEEDS.clocks,
+    [atMs, outageMs, timeOfDayMs, latestTimeOfDayMs],
+    new Uint8Array(0),
+  );
 }
 
 function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: Bytes): Hash128 {

@@ -18,14 +18,14 @@ import type {
 import type { QueryContext } from '../contract/request.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { deleteExpiredKeys } from '../queues/ended-keys.ts';
-import type { QueueTables } from '../queues/stored-queue.ts';
+import type { QueueState } from '../queues/stored-queue.ts';
 import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { LeaseLimit } from './lease-limit.ts';
 import { canUseLease, canViewLease, hasPermissionToAllKeys, type LeaseClient } from './lease-permissions.ts';
 import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
 
 /** The part of the state that operations on leases use. */
-type LeaseTableState = StateWithTables<LeaseTables & QueueTables & { readonly leaseLimit: LeaseLimit }>;
+type LeaseTableState = StateWithTables<LeaseTables & { readonly leaseLimit: LeaseLimit }> & QueueState;
 type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable };
 
 const DENIED = { code: 'PERMISSION_DENIED' } as const;

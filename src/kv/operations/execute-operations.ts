@@ -1,7 +1,6 @@
 /** Executes operations on the state and returns their responses. */
 
 import { unreachable } from '../../base/assert.ts';
-import { withRemainingMs } from '../../ops/expiry.ts';
 import {
   type HandlerResult,
   isWrite,
@@ -216,7 +215,7 @@ function executePut(
   }
   if (value === 'keep' && row === undefined) return conflictResponse(state, row, key);
   const revision = state.allocateRevision();
-  const deadlineMs = ttlMs === 'keep' ? deadlineOf(records, row) : deadlineAfter(state, ttlMs);
+  const deadlineMs = ttlMs === 'keep' ? deadlineOf(records, row) : deadlineAfter(state, text, ttlMs);
   records.put(text, row, key, value, revision, lifetimeOf(lease, deadlineMs));
   state.putCount += 1;
   return { type: 'put', revision, previous: returnPrevious ? current : null };
@@ -232,7 +231,8 @@ function readCurrentRecord(
   key: Bytes,
   withValue: boolean,
 ): KvRecord {
-  return withRemainingMs(tables.records.read(row, key, withValue ? valueMode : 'nothing'), clusterTimeMs);
+  const record = tables.records.read(row, key, withValue ? valueMode : 'nothing');
+  return tables.clocks.withRemainingMs(record, clusterTimeMs);
 }
 
 /**
@@ -247,7 +247,7 @@ function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes
     { permission: 'read', keys: toLatin1Range({ start: key, end: null }) },
   ]);
   const found = row === undefined || denial ? null : state.tables.records.get(row, key, state.valueMode);
-  const current = found && withRemainingMs(found, state.clusterTimeMs);
+  const current = found && state.tables.clocks.withRemainingMs(found, state.clusterTimeMs);
   return failureResponse(state, { code: 'CONFLICT', current });
 }
 
@@ -259,8 +259,10 @@ function deadlineOf(records: RecordTable, row: RowNumber | undefined): number | 
   return row === undefined ? undefined : records.deadlineMs(row);
 }
 
-function deadlineAfter({ clusterTimeMs }: KvState, ttlMs: number | undefined): number | undefined {
-  return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
+function deadlineAfter(state: KvState, text: string, ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined
+    ? undefined
+    : state.tables.clocks.fromClusterTime(text, state.clusterTimeMs + ttlMs);
 }
 
 function lifetimeOf(lease: bigint, deadlineMs: number | undefined): KeyLifetime {
@@ -328,7 +330,7 @@ function* removeRangeWithPrevious(
     const record = records.read(records.rowOf(text), latin1ToBytes(text), state.valueMode);
     const tooLarge = budget.add(record);
     if (tooLarge !== null) return failureResponse(state, tooLarge);
-    found.push(withRemainingMs(record, state.clusterTimeMs));
+    found.push(state.tables.clocks.withRemainingMs(record, state.clusterTimeMs));
     yield;
   }
   return startRangeDelete(state, range, found);
@@ -360,14 +362,15 @@ function executeIncrement(
   if (before === null) return failureResponse(state, { code: 'NOT_A_COUNTER' });
   const value = before + by;
   if (!isInt64(value)) return failureResponse(state, { code: 'COUNTER_OVERFLOW', value: before });
-  const deadlineMs = row === undefined ? deadlineAfter(state, ttlMs) : records.deadlineMs(row);
+  const deadlineMs = row === undefined ? deadlineAfter(state, text, ttlMs) : records.deadlineMs(row);
   if (row === undefined || by !== 0n) {
     const lifetime = lifetimeOf(leaseOf(records, row), deadlineMs);
     records.put(text, row, key, formatCounter(value), state.allocateRevision(), lifetime);
   }
   const { revision } = state;
   if (deadlineMs === undefined) return { type: 'increment', revision, value };
-  return { type: 'increment', revision, value, remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
+  const remainingMs = Math.max(0, state.tables.clocks.toClusterTime(text, deadlineMs) - state.clusterTimeMs);
+  return { type: 'increment', revision, value, remainingMs };
 }
 
 /**

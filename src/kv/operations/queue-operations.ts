@@ -1,6 +1,5 @@
 /** Executes the operations of queues (ops/queues.ts). */
 
-import { withRemainingMs } from '../../ops/expiry.ts';
 import type { FailureResponse } from '../../ops/failures.ts';
 import type { OperationHandlers, OperationOf, QueueName, ResponseOf } from '../../ops/index.ts';
 import {
@@ -11,19 +10,13 @@ import {
   type WorkerState,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import {
-  MAX_BYTES_PER_TAKE,
-  MAX_JOBS_PER_TAKE,
-  maxClaimsPerWorker,
-  WORKER_SAMPLE_SIZE,
-} from '../../ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
 import type { JobCompletion } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
 import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
-import { shareOf } from '../queues/load-balancing.ts';
 import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
@@ -58,7 +51,11 @@ function* push(
   });
   const id = storedJobId(revision, ordinal);
   queue.put('item', id, value, NO_EXPIRY);
-  queue.schedule(id, parseJobState(queue.decode(settings)), delayMs);
+  const json = queue.decode(settings);
+  const runAtMs = state.rules.parseRunAtMs(json);
+  const runAtDeadlineMs = runAtMs === undefined ? null : state.tables.clocks.fromTimeOfDay(runAtMs);
+  if (runAtDeadlineMs === null) queue.schedule(id, state.rules.parseJobState(json), delayMs);
+  else queue.scheduleAtTimeOfDay(id, state.rules.parseJobState(json), runAtDeadlineMs);
   const deadlineMs = state.clusterTimeMs + 1 + dedupMs;
   if (dedup !== '') {
     queue.put('dedup', dedup, latin1ToBytes(id), { lease: NO_LEASE, deadlineMs });
@@ -153,7 +150,8 @@ function* endAndClaim(
     !(request.prefersRegular && queue.has('waiting')) &&
     (hasOneSlot || queue.find('alone', self) !== undefined || queue.needsWorkerForSuspects);
   const isBlocked = maxJobs <= 0 || (takesSuspect && !request.mayRunAlone);
-  const share = takesSuspect ? 1 : yield* findShare(queue, self, claimCount - ends.size, maxJobs);
+  const taker = { id: self, load: claimCount - ends.size, room: maxJobs, isNew: request.number === 1 };
+  const share = takesSuspect ? 1 : yield* state.rules.findShare(queue, taker);
   const dir = takesSuspect ? 'suspect' : 'waiting';
   if (!isBlocked) yield* claimJobs(state, queue, batch, { dir, maxJobs: share ?? maxJobs, lease }, ends);
   if (takesSuspect && !hasOneSlot) queue.create('alone', self, NO_VALUE, { lease });
@@ -171,40 +169,15 @@ function* endAndClaim(
   if (isIdle) queue.create('idle', self, NO_VALUE, { lease });
   else queue.remove('idle', self);
   // A worker that takes no job passes its wake-up on.
-  if (items.length === 0 && queue.find('woken', self) !== undefined) queue.wakeCount += 1;
+  if (items.length === 0 && queue.isWoken(self)) queue.wakeCount += 1;
   queue.remove('woken', self);
   // If no other worker is on its way, the jobs that this one has left need wake-ups of their own.
-  if (!queue.has('woken')) {
+  if (state.rules.wakesForRemainingJobs && !queue.has('woken')) {
     queue.wakeCount = Math.max(queue.wakeCount, Math.min(queue.count('waiting'), MAX_JOBS_PER_TAKE));
   }
   yield* queue.wakeWorkers(self);
   const { revision } = state;
   return { type: 'queueTake', revision, token: revision, items, states, rejected, isIdle, isBlocked };
-}
-
-/**
- * Returns how many waiting jobs the worker `self` may claim if it has to leave some to other workers; null if
- * it may claim as many as it can.
- */
-function* findShare(
-  queue: StoredQueue,
-  self: string,
-  load: number,
-  room: number,
-): Generator<unknown, number | null> {
-  const waitingJobs = room > 1 ? queue.count('waiting') : 0;
-  const maxJobs = Math.min(room, waitingJobs, MAX_JOBS_PER_TAKE);
-  if (maxJobs <= 1) return null;
-  const sample = [
-    ...(yield* queue.sampleWorkers('idle', WORKER_SAMPLE_SIZE)),
-    ...(yield* queue.sampleWorkers('woken', WORKER_SAMPLE_SIZE)),
-  ];
-  const others = sample.filter(({ id }) => id !== self);
-  if (others.length === 0) return null;
-  // The workers outside the sample get their part of the jobs too.
-  const sampledJobs = (waitingJobs * sample.length) / (queue.count('idle') + queue.count('woken'));
-  const share = shareOf({ waitingJobs: sampledJobs, maxJobs }, load, others);
-  return share < maxJobs ? share : null;
 }
 
 /** Adds the first jobs of the directory to `batch`. */
@@ -285,7 +258,7 @@ class JobBatch {
     const record = tables.records.read(item, latin1ToBytes(this.#queue.key('item', id)), valueMode);
     this.#state.largestTakeBytes = Math.max(this.#state.largestTakeBytes, this.#bytes);
     this.ids.push(id);
-    this.items.push(withRemainingMs(record, clusterTimeMs));
+    this.items.push(tables.clocks.withRemainingMs(record, clusterTimeMs));
     this.states.push(jobState);
     return true;
   }

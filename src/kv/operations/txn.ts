@@ -24,6 +24,7 @@ import type {
   WriteResponse,
 } from '../contract/operation-and-query-types.ts';
 import type { PageLimits } from '../contract/request.ts';
+import { type Rules } from '../contract/rules.ts';
 import { COST_US, type WorkCounters } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import type { Resumable } from '../entry/partially-applied-entry.ts';
@@ -67,6 +68,7 @@ export function* performTxn(
   const start = state.savepoint();
   const changes = new DuplicateKeyDetector(state, start.next);
   const outcome = yield* runTxn(state.readView(), txn, {
+    limitsExaminedKeys: state.rules.limitsExaminedKeys,
     revision: () => state.revision,
     takeRest: () => state.takeDeferredWork(),
     perform: (planned) => {
@@ -84,6 +86,7 @@ export function* performTxn(
 /** Handles a transaction that only reads, outside of the log. */
 export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, QueryResult> {
   const outcome = yield* runTxn(state, txn, {
+    limitsExaminedKeys: true,
     revision: () => state.revision,
     takeRest: () => null,
     perform: (step) => {
@@ -95,7 +98,7 @@ export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, Q
 }
 
 /** How the steps of a transaction are executed: in the log, or as a query. */
-interface StepExecutor {
+interface StepExecutor extends Pick<Rules, 'limitsExaminedKeys'> {
   readonly revision: () => number;
   readonly perform: (step: NonTxnStep) => Resumable<TxnStepOutcome>;
   /**
@@ -127,12 +130,13 @@ function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Gen
  * without returning them. The size of the response limits those that are returned.
  */
 function checkReadLimits(
-  { view: { meter, limits }, before }: TxnContext,
+  { view: { meter, limits }, executor, before }: TxnContext,
   mayVisitMany = false,
 ): StepFailure | null {
   const code = 'TOO_MANY_OPERATIONS';
   const { maxTxnReadKeys, maxTxnReadBytes } = limits;
-  if (mayVisitMany && meter.tally.readKeys - before.readKeys >= maxTxnReadKeys) {
+  const examinedKeys = meter.tally.readKeys - before.readKeys;
+  if (mayVisitMany && executor.limitsExaminedKeys && examinedKeys >= maxTxnReadKeys) {
     return { code, limit: maxTxnReadKeys, unit: 'keys' };
   }
   return meter.tally.readBytes - before.readBytes > maxTxnReadBytes ? { code, limit: maxTxnReadBytes } : null;
@@ -149,7 +153,7 @@ function* compareWithinLimits(
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
-    const failure = checkReadLimits(context, true);
+    const failure = context.executor.limitsExaminedKeys ? checkReadLimits(context, true) : null;
     if (failure !== null) return failure;
     if (meter.isStepFull) yield;
   }

@@ -4,14 +4,13 @@
  */
 import { ABANDONED_ERROR, parseQueueKey } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
-import type { StateWithTables } from '../entry/apply-progress.ts';
-import { type QueueTables, StoredQueue } from './stored-queue.ts';
+import { type QueueState, StoredQueue } from './stored-queue.ts';
 
 /**
  * Deletes the keys, which must exist, in one revision. The deletion runs in steps, as deferred work of
  * `state`.
  */
-export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
+export function deleteExpiredKeys(state: QueueState, texts: readonly string[]): void {
   const { records } = state.tables;
   // `endDedupWindow` handles `dedup/`. The keys of a lease have no TTL, and can be too many to filter in one
   // step.
@@ -22,7 +21,7 @@ export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: re
 }
 
 function* moveJobsAndRemove(
-  state: StateWithTables<QueueTables>,
+  state: QueueState,
   texts: readonly string[],
   removal: Iterable<unknown>,
 ): Generator<unknown, void> {
@@ -43,7 +42,7 @@ function* moveJobsAndRemove(
       if (dir === 'running' || dir === 'delayed') finished.push({ queue, id });
       continue;
     }
-    if (dir === 'delayed') queue.enqueue(id, queue.job(dir, id));
+    if (dir === 'delayed') queue.endDelay(id);
     if (dir === 'running') {
       const worker = queue.worker(records.lease(records.rowOf(text)));
       queue.fail(id, 'abandoned', { error: ABANDONED_ERROR }, worker);

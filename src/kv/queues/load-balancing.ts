@@ -1,46 +1,43 @@
 /**
- * Spreads the jobs of a queue over its workers. A worker's load is the number of jobs that it holds, which
- * the state machine knows from its claims.
+ * Spreads the jobs of a queue over the workers that have room, in turns. The number of jobs that a worker holds
+ * must not count: one that fails at once holds none, and would get nearly all of them.
  *
- * Two rules are needed. A single job wakes the least busy worker. A burst wakes all workers, so each may
- * claim only its share, or the first to respond would fill all of its slots:
- *
- *   waiting jobs   loads before   loads after
- *              1   2, 1, 1, 2     2, 2, 1, 2
- *             12   0, 0, 0, 0     3, 3, 3, 3
- *             12   9, 0, 0, 0     10, 4, 4, 3    a worker that asks gets at least one job
+ * Two rules are needed. A single job wakes the longest idle worker. A burst wakes all workers, so each may claim
+ * only its share, or the first to respond would fill all of its slots.
  */
-import { sumBy } from '../../base/sum.ts';
+import { MAX_JOBS_PER_TAKE, WORKER_SAMPLE_SIZE } from '../../ops/queues.ts';
+import type { QueueWorkers, Taker } from '../contract/rules.ts';
 
-/** A worker that has room for a job: it is idle, or has been woken and has not responded yet. */
-export interface AvailableWorker {
-  readonly id: string;
-  readonly load: number;
-  /** The revision at which the worker became idle or was woken. */
-  readonly sinceRevision: number;
-}
-
-/** Sorts the least busy worker first. Equally busy workers take turns: the longest idle one is next. */
-export function compareWorkers(a: AvailableWorker, b: AvailableWorker): number {
-  return a.load - b.load || a.sinceRevision - b.sinceRevision;
+export function* chooseLongestIdle(
+  workers: QueueWorkers,
+  count: number,
+  requester: string | undefined,
+): Generator<unknown, readonly string[]> {
+  const sample = yield* workers.sampleWorkers('idle', count - 1 + WORKER_SAMPLE_SIZE, (worker) => worker);
+  return sample
+    .filter(({ id }) => id !== requester)
+    .toSorted((a, b) => a.sinceRevision - b.sinceRevision)
+    .slice(0, count)
+    .map(({ id }) => id);
 }
 
 /**
- * Returns how many of the waiting jobs a worker with this `load` may claim, from 1 to `maxJobs`. It gets a
- * further job only if enough remain to make all `others` as busy as it is.
- *
- * The first job is unconditional, so a worker that is dead or slow cannot make the others wait for it
- * repeatedly.
+ * Divides the waiting jobs equally between the taker and the woken workers. The share of a worker that only
+ * returns with an outcome is rounded down, so that it does not claim the jobs for which others were woken. A
+ * dead or slow worker thus holds up its own share, until its wake-up times out.
  */
-export function shareOf(
-  { waitingJobs, maxJobs }: { readonly waitingJobs: number; readonly maxJobs: number },
-  load: number,
-  others: readonly AvailableWorker[],
-): number {
-  const jobsToReach = (level: number): number => sumBy(others, (other) => Math.max(0, level - other.load));
-  let share = 1;
-  while (share < maxJobs && share + jobsToReach(load + share) < waitingJobs) share += 1;
-  return share;
+// oxlint-disable-next-line require-yield -- an earlier rule needs steps
+export function* findEqualShare(
+  workers: QueueWorkers,
+  { id, room, isNew }: Taker,
+): Generator<unknown, number | null> {
+  const isWoken = workers.isWoken(id);
+  const others = workers.count('woken') - (isWoken ? 1 : 0);
+  if (others === 0) return null;
+  // While a suspect needs a worker, none becomes idle, and one without a job would ask again at once.
+  const round = isWoken || isNew || workers.needsWorkerForSuspects ? Math.ceil : Math.floor;
+  const share = round(workers.count('waiting') / (others + 1));
+  return share < Math.min(room, MAX_JOBS_PER_TAKE) ? share : null;
 }
 
 /**

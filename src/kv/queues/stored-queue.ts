@@ -6,7 +6,6 @@ import {
   MAX_STATE_BYTES,
   MAX_WORKER_STATE_BYTES,
   maxAttemptsOf,
-  parseJobState,
   parseStoredJobId,
   parseWorkerId,
   parseWorkerState,
@@ -14,29 +13,34 @@ import {
   type WorkerState,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS, WORKER_SAMPLE_SIZE } from '../../ops/queues.ts';
+import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
 import { type Bytes, type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
+import { type AvailableWorker, type QueueWorkers, type Rules } from '../contract/rules.ts';
 import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
+import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
 import type { ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
-import { type AvailableWorker, compareWorkers, sampleOffset } from './load-balancing.ts';
+import { sampleOffset } from './load-balancing.ts';
 
-export type QueueTables = {
+type QueueTables = {
   readonly records: RecordTable;
   readonly history: KeyHistory;
+  readonly clocks: DeadlineClocks;
   readonly leases: { find(id: bigint): { readonly keys: ReadonlyOrderedKeys } | null };
 };
+
+export type QueueState = StateWithTables<QueueTables> & { readonly rules: Rules };
 
 export const NO_EXPIRY: KeyLifetime = { lease: NO_LEASE };
 export const NO_VALUE: Bytes = new Uint8Array(0);
 
 /** The records of one queue (ops/queue-records.ts), while one operation changes them. */
-export class StoredQueue {
-  readonly #state: StateWithTables<QueueTables>;
+export class StoredQueue implements QueueWorkers {
+  readonly #state: QueueState;
   readonly #records: RecordTable;
   readonly #prefix: string;
   readonly #firstEvent: number;
@@ -44,7 +48,7 @@ export class StoredQueue {
   /** The number of workers that `wakeWorkers` will wake. Each job that begins to wait adds one. */
   wakeCount = 0;
 
-  constructor(state: StateWithTables<QueueTables>, prefix: string) {
+  constructor(state: QueueState, prefix: string) {
     this.#state = state;
     this.#records = state.tables.records;
     this.#prefix = prefix;
@@ -89,24 +93,31 @@ export class StoredQueue {
     return this.#records.keysFrom(prefixTextRange(start), offset, max).map((key) => key.slice(start.length));
   }
 
-  /**
-   * Returns the workers of a directory. If it has more than `max`, returns that many consecutive ones from a
-   * position that changes with each revision.
-   */
-  *sampleWorkers(dir: 'idle' | 'woken', max: number): Generator<unknown, AvailableWorker[]> {
-    const { meter, tables } = this.#state;
+  isWoken(worker: string): boolean {
+    return this.find('woken', worker) !== undefined;
+  }
+
+  loadOf(worker: string): number {
+    const lease = this.#state.tables.leases.find(parseWorkerId(worker) ?? NO_LEASE);
+    return lease?.keys.count(prefixTextRange(this.key('running', ''))) ?? 0;
+  }
+
+  /** A sample consists of consecutive workers, from a position that changes with each revision. */
+  *sampleWorkers<T>(
+    dir: 'idle' | 'woken',
+    max: number,
+    describe: (worker: AvailableWorker) => T,
+  ): Generator<unknown, T[]> {
     const count = this.count(dir);
     if (count === 0) return [];
     const offset = count > max ? sampleOffset(this.#state.allocateRevision(), count) : 0;
     const ids = this.ids(dir, max, offset);
     const wrappedAround = offset + max > count ? this.ids(dir, Math.min(offset, max - ids.length)) : [];
-    const claims = prefixTextRange(this.key('running', ''));
-    const workers: AvailableWorker[] = [];
+    const workers: T[] = [];
     for (const id of [...ids, ...wrappedAround]) {
-      if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
-      const lease = tables.leases.find(parseWorkerId(id) ?? NO_LEASE);
+      if (this.#state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
       const sinceRevision = this.#records.createRevision(this.#records.rowOf(this.key(dir, id)));
-      workers.push({ id, load: lease?.keys.count(claims) ?? 0, sinceRevision });
+      workers.push(describe({ id, sinceRevision }));
     }
     return workers;
   }
@@ -125,7 +136,7 @@ export class StoredQueue {
   }
 
   job(dir: QueueDirectory, id: string): JobState {
-    return parseJobState(this.text(dir, id));
+    return this.#state.rules.parseJobState(this.text(dir, id));
   }
 
   /**
@@ -168,7 +179,30 @@ export class StoredQueue {
     if (delayMs === 0) return this.enqueue(id, { ...job, dueAtMs: clusterTimeMs });
     // Cluster time is rounded down, so the job could start early without the additional millisecond.
     const dueAtMs = clusterTimeMs + 1 + delayMs;
-    this.create('delayed', id, encodeState({ ...job, dueAtMs }), { lease: NO_LEASE, deadlineMs: dueAtMs });
+    this.#delay(id, job, this.#state.tables.clocks.fromClusterTime(this.key('delayed', id), dueAtMs));
+  }
+
+  /** Like `schedule`, for a deadline from `DeadlineClocks.fromTimeOfDay`. */
+  scheduleAtTimeOfDay(id: string, job: JobState, deadlineMs: number): void {
+    const { clusterTimeMs, tables } = this.#state;
+    const isDue = tables.clocks.toClusterTime(this.key('delayed', id), deadlineMs) <= clusterTimeMs;
+    // A job that is due must not overtake an earlier push for the same time, which the next expiry moves.
+    if (isDue && this.#records.expiring.earliestOn('timeOfDay') > deadlineMs) this.schedule(id, job, 0);
+    else this.#delay(id, job, deadlineMs);
+  }
+
+  #delay(id: string, job: JobState, deadlineMs: number): void {
+    const dueAtMs = this.#state.tables.clocks.toClusterTime(this.key('delayed', id), deadlineMs);
+    this.create('delayed', id, encodeState({ ...job, dueAtMs }), { lease: NO_LEASE, deadlineMs });
+  }
+
+  /** Makes a delayed job wait for a worker. The caller removes its previous state. */
+  endDelay(id: string): void {
+    const key = this.key('delayed', id);
+    const deadlineMs = this.#records.deadlineMs(this.#records.rowOf(key)) ?? 0;
+    const dueAtMs = this.#state.tables.clocks.toClusterTime(key, deadlineMs);
+    // An outage may have made the job due at an earlier cluster time than its state says.
+    this.enqueue(id, { ...this.job('delayed', id), ...(dueAtMs !== deadlineMs && { dueAtMs }) });
   }
 
   enqueue(id: string, job: JobState): void {
@@ -223,18 +257,13 @@ export class StoredQueue {
     this.remove('dedupId', id);
   }
 
-  /**
-   * Wakes the `wakeCount` least busy idle workers, except the one whose request this is. Call it after all
-   * other changes.
-   */
+  /** Wakes `wakeCount` idle workers. `requester` is the worker whose take this is. Call it after all other changes. */
   *wakeWorkers(requester?: string): Generator<unknown, void> {
     if (this.wakeCount === 0 && this.needsWorkerForSuspects) this.wakeCount = 1;
     if (this.wakeCount === 0 || !this.has('idle') || !this.hasClaimableJobs) return;
-    const sample = yield* this.sampleWorkers('idle', this.wakeCount - 1 + WORKER_SAMPLE_SIZE);
-    const others = sample.filter(({ id }) => id !== requester);
-    const idle = others.toSorted(compareWorkers).slice(0, this.wakeCount);
+    const idle = yield* this.#state.rules.chooseWorkers(this, this.wakeCount, requester);
     const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
-    for (const [at, { id }] of idle.entries()) {
+    for (const [at, id] of idle.entries()) {
       if (at > 0) yield;
       this.remove('idle', id);
       if (this.#records.expiring.wokenWeight < MAX_WAKEUP_WEIGHT) {

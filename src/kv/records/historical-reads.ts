@@ -2,7 +2,6 @@
  * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads
  * of the current state. A historical scan merges the current keys with the deleted keys.
  */
-import { withRemainingMs } from '../../ops/expiry.ts';
 import type {
   Bytes,
   Failure,
@@ -21,6 +20,7 @@ import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
+import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
 import {
   inRange,
   keyAfter,
@@ -48,6 +48,7 @@ interface ReadFailureResult {
 export interface ReadView {
   readonly records: RecordTable;
   readonly history: KeyHistory;
+  readonly clocks: DeadlineClocks;
   readonly meter: WorkMeter;
   readonly limits: StateLimits;
   /** The store's current revision. */
@@ -82,7 +83,7 @@ export function runHistoricalQuery(
       if (record === null || !matchesFilter(filter, record)) return null;
     }
     const found = view.records.readBeforeEvent(boundary, text, key, wanted);
-    return found && withRemainingMs(found, view.nowMs);
+    return found && view.clocks.withRemainingMs(found, view.nowMs);
   };
   if (read.type === 'scan') return scanAtRevision(view, { find, boundary }, read, limits);
   return getAtRevision(find, read.keys, new ResponseBudget(view.limits));

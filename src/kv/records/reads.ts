@@ -4,7 +4,6 @@
  */
 
 import { invariant } from '../../base/assert.ts';
-import { withRemainingMs } from '../../ops/expiry.ts';
 import type {
   Bytes,
   KvRecord,
@@ -61,14 +60,14 @@ function* getCurrentRecords(view: ReadView, keys: readonly Bytes[]): Generator<u
   return { type: 'get', records };
 }
 
-function getCurrentRecord({ records, wanted, nowMs }: ReadView, key: Bytes): KvRecord | null {
+function getCurrentRecord({ records, clocks, wanted, nowMs }: ReadView, key: Bytes): KvRecord | null {
   const row = records.find(keyToLatin1(key));
-  return row === undefined ? null : withRemainingMs(records.get(row, key, wanted), nowMs);
+  return row === undefined ? null : clocks.withRemainingMs(records.get(row, key, wanted), nowMs);
 }
 
 /** Returns one page of a scan: as many records as the limits allow, but at least one if the range has any. */
 function* scanPage(view: ReadView, query: ScanQuery, limits: PageLimits): Generator<unknown, ScanResult> {
-  const { records, meter, wanted, nowMs } = view;
+  const { records, clocks, meter, wanted, nowMs } = view;
   invariant(limits.maxPageRecords >= 1, 'maxPageRecords must be at least 1');
   const { maxPageRecords, maxPageBytes, maxPageDiskWaitUs = Infinity } = limits;
   const maxDiskWaitUs = meter.diskWaitUs + maxPageDiskWaitUs;
@@ -83,7 +82,7 @@ function* scanPage(view: ReadView, query: ScanQuery, limits: PageLimits): Genera
     bytes += text.length + (query.keysOnly ? 0 : records.valueBytes(row));
     if (found.length === maxRecords || (found.length > 0 && bytes > maxPageBytes)) break;
     const key = latin1ToBytes(text);
-    found.push(withRemainingMs(records.read(row, key, query.keysOnly ? 'nothing' : wanted), nowMs));
+    found.push(clocks.withRemainingMs(records.read(row, key, query.keysOnly ? 'nothing' : wanted), nowMs));
     if (meter.diskWaitUs >= maxDiskWaitUs) break;
   }
   return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };

@@ -16,6 +16,7 @@ import { withDeadline } from '../rows/record-layout.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
 import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
+import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { ALL_KEYS, keyToLatin1, type TextRange } from '../tables/key-text.ts';
@@ -36,6 +37,7 @@ interface RecordTableOptions {
   readonly meter: WorkMeter;
   readonly history: KeyHistory;
   readonly leases: LeaseKeyIndex;
+  readonly clocks: DeadlineClocks;
   readonly values: ValueBlocks;
   /** The secret seed of the hash table of keys (see `MemoryOptions`). */
   readonly keySeed: number;
@@ -66,12 +68,12 @@ export class RecordTable {
   #pendingDeletes = 0;
   #bytes = 0;
 
-  constructor({ meter, history, leases, values, keySeed }: RecordTableOptions) {
+  constructor({ meter, history, leases, clocks, values, keySeed }: RecordTableOptions) {
     const rows = new RecordRows(values);
     this.#meter = meter;
     this.#order = new KeyOrder(meter, rows);
     this.order = this.#order;
-    this.#deadlines = new KeyDeadlines(meter);
+    this.#deadlines = new KeyDeadlines(meter, clocks);
     this.expiring = this.#deadlines;
     this.#history = history;
     this.#leases = leases;

@@ -34,6 +34,7 @@ export class StateCapture {
   readonly #unfinished: PartiallyAppliedEntry;
   readonly #history: CapturedHistory;
   readonly #leaseLimit: readonly TableRows['leaseLimit'][];
+  readonly #clocks: readonly TableRows['clocks'][];
   readonly #imports: readonly TableRows['imports'][];
   /**
    * A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no
@@ -51,6 +52,7 @@ export class StateCapture {
     this.#history = new CapturedHistory(state.meter, records, history, order);
     this.#imports = state.tables.imports.rows();
     this.#leaseLimit = state.tables.leaseLimit.rows();
+    this.#clocks = state.tables.clocks.rows();
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
@@ -88,6 +90,7 @@ export class StateCapture {
     const captured: CapturedTables = {
       leases: this.#tables.leases.captured.pages(maxCost),
       leaseLimit: this.#leaseLimit.map((row) => [row]),
+      clocks: this.#clocks.map((row) => [row]),
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
       access: this.#access,

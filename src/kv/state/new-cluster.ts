@@ -10,6 +10,7 @@
  *   leases      get their full TTL once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
  *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted immediately.
+ *               If it does not advance, each `runAt` becomes the delay that it had left.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
@@ -17,9 +18,11 @@
 
 import { invariant } from '../../base/assert.ts';
 import { parseQueueKey } from '../../ops/queue-records.ts';
+import { NO_LEASE } from '../../ops/records.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { runToCompletion } from '../entry/partially-applied-entry.ts';
 import { abortImport } from '../imports/import-operations.ts';
+import { latin1ToBytes } from '../tables/key-text.ts';
 import type { KvState } from './state.ts';
 
 /** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
@@ -37,6 +40,12 @@ const ID_OFFSET_BITS = 62;
  */
 export function revisionFromTimestamp(timeOfDayMs: number): Revision {
   return Math.floor((timeOfDayMs - REVISION_EPOCH_MS) * 1_000);
+}
+
+/** Whether a time of day is from 2026 to 2279. A clock that shows another one is wrong. */
+export function isPlausibleTimeOfDay(timeOfDayMs: number): boolean {
+  const revision = revisionFromTimestamp(timeOfDayMs);
+  return revision >= 0 && revision <= MAX_FIRST_REVISION;
 }
 
 export interface NewClusterIdentity {
@@ -61,7 +70,7 @@ export function resetStateForNewCluster(
   state: KvState,
   { revision, clusterId, ageMs }: NewClusterIdentity,
 ): ExpiredCounts {
-  const { leases, sessions, history } = state.tables;
+  const { leases, sessions, history, clocks } = state.tables;
   const clusterTimeMs = state.clusterTimeMs + (ageMs ?? 0);
   invariant(
     revision > state.revision && revision <= MAX_FIRST_REVISION,
@@ -73,6 +82,8 @@ export function resetStateForNewCluster(
   runToCompletion(abortImport(state));
   for (const id of sessions.expiredIds(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
   for (const id of leases.idsAfter(null, leases.size)) leases.markRestoredFromBackup(id, clusterTimeMs);
+  clocks.forgetLastEntry();
+  if (ageMs === undefined) turnTimesOfDayIntoDelays(state, revision);
   const due = ageMs === undefined ? { keys: 0, jobs: 0 } : expireUntil(state, clusterTimeMs, revision);
   state.restore({
     type: 'scalars',
@@ -85,6 +96,14 @@ export function resetStateForNewCluster(
   history.compact(revision);
   history.freeCompactedEvents(Number.POSITIVE_INFINITY);
   return due;
+}
+
+function turnTimesOfDayIntoDelays({ tables: { records, clocks } }: KvState, revision: Revision): void {
+  for (const key of records.expiring.keysOn('timeOfDay')) {
+    const row = records.rowOf(key);
+    const deadlineMs = clocks.fromClusterTime(key, clocks.toClusterTime(key, records.deadlineMs(row) ?? 0));
+    records.put(key, row, latin1ToBytes(key), 'keep', revision, { lease: NO_LEASE, deadlineMs });
+  }
 }
 
 /**

@@ -6,6 +6,7 @@
 import { invariant } from '../../base/assert.ts';
 import { AccessTable } from '../access/access-table.ts';
 import { LoginTable } from '../access/login-table.ts';
+import { type Rules } from '../contract/rules.ts';
 import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
 import type { WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -25,10 +26,13 @@ import { RecordTable } from '../records/record-table.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 import { SessionTable } from '../sessions/session-table.ts';
+import { DeadlineClocks } from '../tables/deadline-clocks.ts';
+import { NEWEST_RULES, RULES } from './rules.ts';
 
 export interface KvTables {
   readonly records: RecordTable;
   readonly history: KeyHistory;
+  readonly clocks: DeadlineClocks;
   readonly imports: ImportTable;
   readonly leases: LeaseTable;
   readonly leaseLimit: LeaseLimit;
@@ -53,6 +57,8 @@ export class KvState extends ApplyProgress {
   readonly values: ValueBlocks;
   /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
   readonly times = new RevisionTimes();
+  /** The rules of the entry that is being applied. */
+  rules: Rules = RULES[NEWEST_RULES];
   /** See `StateMachine.putCount`. Not replicated. */
   putCount = 0;
   /** The most bytes of jobs that one take has returned. Used only for cost estimates. Not replicated. */
@@ -84,11 +90,12 @@ export class KvState extends ApplyProgress {
    * values, only their lengths, or neither. `clusterTimeMs` counts if it is later than the last entry.
    */
   readView(wanted: ValueReadMode = 'value', clusterTimeMs = 0): ReadView {
-    const { records, history } = this.tables;
+    const { records, history, clocks } = this.tables;
     const nowMs = Math.max(this.clusterTimeMs, clusterTimeMs);
     return {
       records,
       history,
+      clocks,
       meter: this.meter,
       limits: this.limits,
       revision: this.revision,
@@ -131,10 +138,12 @@ function emptyTables(
 ): KvTables {
   const history = new KeyHistory(meter, values, keySeed);
   const leases = new LeaseTable(meter);
-  const records = new RecordTable({ meter, history, leases, values, keySeed });
+  const clocks = new DeadlineClocks();
+  const records = new RecordTable({ meter, history, leases, clocks, values, keySeed });
   return {
     records,
     history,
+    clocks,
     imports: new ImportTable(),
     leases,
     leaseLimit: new LeaseLimit(leases.quotas),

@@ -17,7 +17,7 @@ import type {
 } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
-import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, LEVEL_0_4, type VersionRange } from '../../wire/versions.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -40,6 +40,7 @@ import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
 import { Relay, type RelayDeps } from './relay.ts';
+import { VoterClocks } from './voter-clocks.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts.
@@ -95,6 +96,7 @@ export class Peers {
   readonly relay: Relay;
   readonly bootstrapping: BootstrapRunner;
   readonly forks: ForkDetector;
+  readonly clocks: VoterClocks;
   readonly peerPoller: PeerPoller;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
@@ -137,7 +139,9 @@ export class Peers {
     this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? FEATURE_LEVELS;
-    this.#supportedLevels = new SupportedFeatureLevels(host.clock, levels.max);
+    this.#supportedLevels = new SupportedFeatureLevels(host.clock, levels.max, {
+      isNewCluster: directory.identity.genesis === null,
+    });
     this.members = new ClusterMembers(settings, directory, {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
@@ -167,6 +171,12 @@ export class Peers {
       ...messaging,
       report: effects.report,
       linkedPeers: () => [...this.linked.keys()],
+    });
+    this.clocks = new VoterClocks({
+      self: memberId(settings.id, directory.identity.incarnation),
+      clock: host.clock,
+      wallNow: host.wallNow ?? (() => 0),
+      send,
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
@@ -240,8 +250,9 @@ export class Peers {
           this.#revertMembersToLog();
           this.#forwardAddressChanges();
           this.forks.poll();
+          this.clocks.poll(this.members.voters);
           this.#links.flush();
-          this.members.updateLevelAndZones(this.#effects.runtime(), this.#supportedLevels);
+          this.updateLevelAndZones();
         },
       },
       {
@@ -339,6 +350,11 @@ export class Peers {
 
   flush(): void {
     this.#links.flush();
+  }
+
+  /** See `ClusterMembers.updateLevelAndZones`. It also runs periodically. */
+  updateLevelAndZones(): void {
+    this.members.updateLevelAndZones(this.#effects.runtime(), this.#supportedLevels);
   }
 
   onMembershipChanged(change: EffectiveMembership): void {
@@ -463,10 +479,11 @@ export class Peers {
     this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
     this.members.onLinkUp(peer, hello.zone);
-    this.#supportedLevels.linkUp(peer, hello.maxLevel);
+    const negotiatedLevel = this.#supportedLevels.linkUp(peer, hello.maxLevel);
     this.#recentEvents.linkUp(name, hello.client);
     this.#metrics.recordLinkUp(name, hello.processId, this.#clock.now());
     this.forks.linkUp(peer);
+    if (negotiatedLevel >= LEVEL_0_4) this.clocks.linkUp(peer);
     this.bootstrapping.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });
   }
@@ -479,6 +496,7 @@ export class Peers {
     this.relay.linkDown(peer);
     this.members.onLinkDown(peer);
     this.#supportedLevels.linkDown(peer);
+    this.clocks.linkDown(peer);
     this.#disconnectedAt.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
     this.bootstrapping.linkDown(name);
@@ -511,6 +529,7 @@ export class Peers {
       this.bootstrapping.receive(name, message);
       this.leaderRequests.receive(peer, message);
       this.relay.receive(peer, message);
+      this.clocks.receive(peer, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.runtime());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });

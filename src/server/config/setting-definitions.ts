@@ -84,6 +84,19 @@ const TABLE = {
       'Conflicts with --peers. --id defaults to n1, and --cluster to standalone.',
     fallback: { type: 'value', value: false },
   },
+  /**
+   * Keeps outages from counting toward TTLs and job delays while this node leads.
+   *
+   * @defaultValue `false`
+   */
+  preserveTtls: {
+    kind: kinds.toggle,
+    group: 'node',
+    about:
+      'Do not subtract downtime from TTLs and job delays, for example if the system clock is wrong. ' +
+      'The leader’s setting applies, so set it on all nodes.',
+    fallback: { type: 'value', value: false },
+  },
   /** Name of the site, data center or rack of this node. */
   zone: {
     kind: kinds.name,

@@ -46,6 +46,7 @@ import { Expirer } from './leader/expirer.ts';
 import { FleetGrace } from './leader/fleet-grace.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
+import { RealTimeRecorder } from './leader/real-time-recorder.ts';
 import { TransferRequests } from './leader/transfer-requests.ts';
 import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
 import { ReadPath } from './reads/read-path.ts';
@@ -77,6 +78,7 @@ export class NodeLoop {
   readonly #meters: NodeMetrics;
   readonly #view: LeaderView;
   readonly #clock: ClusterClock;
+  readonly #realTime: RealTimeRecorder;
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
   readonly clients: ClientConnections;
@@ -118,6 +120,11 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
+    this.#realTime = new RealTimeRecorder({
+      featureLevel: () => deps.peers.featureLevel(),
+      timeOfDay: (at) => deps.peers.timeOfDay(at, raft.membership),
+      preservesTtls: options.preserveTtls === true,
+    });
     this.#grace = new FleetGrace(() => this.#countClients(), now);
     this.#outages = new OutageTracker(
       {
@@ -147,6 +154,7 @@ export class NodeLoop {
       raft,
       view: this.#view,
       clock: this.#clock,
+      realTime: this.#realTime,
       deps,
       responses,
       timers,
@@ -236,6 +244,7 @@ export class NodeLoop {
       machine,
       view: this.#view,
       clock: this.#clock,
+      realTime: this.#realTime,
       timers,
       propose: (...own) => this.#writes.proposeInternal(...own),
       grace: this.#grace,
@@ -511,6 +520,7 @@ export class NodeLoop {
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.#view.isLeader && (!led || leadership.term !== term)) {
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
+      this.#realTime.leadershipBegan();
       this.#grace.onElected(now);
     }
     this.leaderless.onLeadershipChanged(now);

@@ -81,6 +81,8 @@ export function receivePeerMessages(
       case 'peerStatus':
       case 'rememberedWrites':
       case 'stateDigest':
+      case 'clockRequest':
+      case 'clockResponse':
       case 'logRegression':
       case 'outline':
       case 'forked':

@@ -18,6 +18,7 @@ export function createPeerEffects(peers: Peers, log: Logger): PeerEffects {
     },
     membersChanged: (change) => peers.onMembershipChanged(change),
     featureLevel: () => peers.members.level,
+    timeOfDay: (now, membership) => peers.clocks.boundsAt(now, membership),
   };
 }
 

@@ -34,6 +34,7 @@ export function buildLoopOptions(
     maxProposedBytes,
     maxOpenRequestBytes,
     history: settings.history,
+    preserveTtls: settings.preserveTtls,
     clusterTimeMs: Math.max(log.clusterTimeMs, restored.machine.clusterTimeMs),
     restored: restored.last,
     heartbeatMs: settings.heartbeatMs,

@@ -6,6 +6,7 @@
 import type { ClientUsage } from '../../admin/activity.ts';
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
+import { formatDuration } from '../../base/format.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -45,6 +46,8 @@ import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-typ
  * With more open client requests than this, the scrubber (the background check for corrupt files) slows down.
  */
 const BUSY_REQUESTS = 64;
+/** On slow disks, every entry can subtract a shorter pause. */
+const MIN_LOGGED_OUTAGE_MS = 1_000;
 
 interface NodeRuntimeParts {
   readonly settings: NodeSettings;
@@ -123,7 +126,7 @@ export class NodeRuntime implements ActiveRuntime {
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      deps: this.#createDeps(settings),
+      deps: this.#createDeps(settings, logger),
       options: buildLoopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
@@ -358,7 +361,7 @@ export class NodeRuntime implements ActiveRuntime {
     return { last, term: this.raft.status().term, membership, membershipIndex, terms };
   }
 
-  #createDeps({ diskReserveBytes }: NodeSettings): LoopDeps {
+  #createDeps({ diskReserveBytes }: NodeSettings, logger: Logger): LoopDeps {
     const { peers, clients, scheduler } = this.#node;
     return {
       peers,
@@ -371,6 +374,12 @@ export class NodeRuntime implements ActiveRuntime {
       usableDiskBytes: () => (this.#node.freeBytes() ?? Infinity) - diskReserveBytes,
       applied: () =>
         this.#snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
+      outageSubtracted: ({ index }, outageMs) => {
+        const isNew = index > this.#log.recovered.commitHint;
+        if (!isNew || outageMs < MIN_LOGGED_OUTAGE_MS || this.machine.expiringKeyCount === 0) return;
+        const message = `subtracted an outage of ${formatDuration(outageMs)} from TTLs and job delays`;
+        logger.info({ event: 'outage', outageMs, index }, message);
+      },
       reportDigest: this.#owner.reportDigest,
       explain: this.#explain,
       audit: this.#audit,

@@ -530,6 +530,7 @@ export class RunningNode {
     }
     if (!this.#isReady && isRuntimeReady(this.runtime)) {
       this.#isReady = true;
+      peers?.updateLevelAndZones();
       this.#recentEvents.logReady(this.runtime);
       this.#ready.resolve();
     }

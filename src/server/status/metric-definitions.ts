@@ -45,7 +45,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_cluster_time_paused_seconds_total',
     type: 'counter',
-    help: 'Time that did not count toward TTLs, while this node led or awaited its election. Sum it over all nodes.',
+    help: 'Time that did not count toward leases, while this node led or awaited its election. Sum it over all nodes.',
     value: ({ meters }) => meters.clusterTimePausedMs / 1_000,
   },
   {

@@ -27,10 +27,16 @@ export function writeChecksumHeader(record: Uint8Array, version: number): void {
   view.setUint32(0, crc32(record.subarray(4)));
 }
 
-export function verifyChecksumHeader(record: Uint8Array, version: number): ChecksumStatus {
-  if (record.length < CHECKSUM_HEADER_BYTES) return { kind: 'corrupt' };
+/** Returns the version of a record; null if it is corrupt. */
+export function intactVersionOf(record: Uint8Array): number | null {
+  if (record.length < CHECKSUM_HEADER_BYTES) return null;
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  if (view.getUint32(0) !== crc32(record.subarray(4))) return { kind: 'corrupt' };
-  const found = view.getUint8(4);
-  return found === version ? { kind: 'valid' } : { kind: 'unsupported', version: found };
+  return view.getUint32(0) === crc32(record.subarray(4)) ? view.getUint8(4) : null;
+}
+
+/** `versions` are those that the caller can read. */
+export function verifyChecksumHeader(record: Uint8Array, ...versions: readonly number[]): ChecksumStatus {
+  const version = intactVersionOf(record);
+  if (version === null) return { kind: 'corrupt' };
+  return versions.includes(version) ? { kind: 'valid' } : { kind: 'unsupported', version };
 }

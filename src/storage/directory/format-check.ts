@@ -11,7 +11,7 @@ import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/w
 import { SNAPSHOT_VERSION, snapshotIdFromFileName } from '../snapshots/manifest.ts';
 import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
 import { UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
-import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
+import { DIRECTORY_VERSION, IDENTITY_FILE, READABLE_DIRECTORY_VERSIONS } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
 
 /**
@@ -47,6 +47,9 @@ export async function assertKnownFormats(
 
 function otherVersionOf(name: string, file: Uint8Array, version: number): number | null {
   if (name === WATERMARK_FILE) return decodeWatermarkFile(file).unsupported;
-  const status = verifyChecksumHeader(file, version);
+  const status = verifyChecksumHeader(
+    file,
+    ...(name.endsWith(IDENTITY_FILE) ? READABLE_DIRECTORY_VERSIONS : [version]),
+  );
   return status.kind === 'unsupported' ? status.version : null;
 }

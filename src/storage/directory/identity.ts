@@ -9,13 +9,21 @@ import * as v from 'valibot';
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, LogTail, NamedAddress } from '../../wire/messages/peer-protocol.ts';
-import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { intactVersionOf } from '../contract/checksum-header.ts';
 import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksummed-json.ts';
+import { EARLIER_FORMATS, type EarlierLog, earlierLogOf } from '../contract/earlier-formats.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
 export const DIRECTORY_VERSION = 10;
+/** The version of a directory with `earlierLog`, which 0.3.0 would replay by the wrong rules. */
+const UPGRADED_DIRECTORY_VERSION = 11;
+export const READABLE_DIRECTORY_VERSIONS: readonly number[] = [
+  ...EARLIER_FORMATS.map(({ directory }) => directory),
+  DIRECTORY_VERSION,
+  UPGRADED_DIRECTORY_VERSION,
+];
 const INCARNATION_BYTES = 16;
 
 export interface IdentityRecord {
@@ -57,6 +65,8 @@ export interface IdentityRecord {
    * The client address that each other member had when it was last connected. `quorate recover` asks there.
    */
   readonly lastClients: readonly NamedAddress[];
+  /** Present if the node joined its cluster in an earlier directory format. */
+  readonly earlierLog?: EarlierLog;
 }
 
 export interface ForkPoint {
@@ -172,6 +182,9 @@ export const identitySchema: v.GenericSchema<IdentityRecord> = v.object({
   retired: v.nullable(retirementSchema),
   membership: v.nullable(v.object({ index: count, membership: membershipSchema })),
   lastClients: addressesSchema,
+  earlierLog: v.exactOptional(
+    v.object({ format: v.picklist(EARLIER_FORMATS.map(({ directory }) => directory)), lastTerm: count }),
+  ),
 });
 
 /** The file leaves out the fields that have these values. */
@@ -206,6 +219,7 @@ export function encodeIdentity({
   retired,
   membership,
   lastClients,
+  earlierLog,
 }: IdentityRecord): Uint8Array {
   const marks = {
     ...(memberSince === 0 ? {} : { memberSince }),
@@ -216,17 +230,22 @@ export function encodeIdentity({
     ...(membership === null ? {} : { membership }),
     ...(lastClients.length === 0 ? {} : { lastClients }),
   };
-  return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
+  const version = earlierLog === undefined ? DIRECTORY_VERSION : UPGRADED_DIRECTORY_VERSION;
+  return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks, earlierLog }, version);
 }
 
 /** Decodes the content of an identity file. Throws CORRUPT or FORMAT_UNSUPPORTED. */
 export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord {
-  const state = verifyChecksumHeader(record, DIRECTORY_VERSION);
-  if (state.kind === 'unsupported') throw unsupportedFormatError(path, state.version, DIRECTORY_VERSION);
-  const stored = state.kind === 'valid' ? parseChecksummedJson(record) : null;
+  const version = intactVersionOf(record);
+  if (version !== null && !READABLE_DIRECTORY_VERSIONS.includes(version)) {
+    throw unsupportedFormatError(path, version, DIRECTORY_VERSION);
+  }
+  const stored = version === null ? null : parseChecksummedJson(record);
   const identity: unknown = { ...DEFAULTS, ...stored };
   if (!v.is(identitySchema, identity)) throw corruptError(`the identity file in ${path} failed verification`);
-  return identity;
+  // A node without a cluster has no entries, and may join a cluster of any format.
+  const earlierLog = identity.genesis === null ? undefined : earlierLogOf('directory', version);
+  return earlierLog === undefined ? identity : { ...identity, earlierLog };
 }
 
 /**

@@ -9,6 +9,7 @@
 import type { DurableState } from '../../raft/contract/io.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import type { HardState, LogIndex, LogPosition, TermRun } from '../../raft/contract/types.ts';
+import { type EarlierLog } from '../contract/earlier-formats.ts';
 import { corruptError, dataLossError, unsupportedFormatError } from '../contract/errors.ts';
 import { type ChainPoint, chainStart } from '../contract/hash-chain.ts';
 import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
@@ -38,6 +39,7 @@ export interface OpenLogOptions {
    */
   readonly incarnation: string;
   readonly genesisMembership: Membership;
+  readonly earlierLog?: EarlierLog | undefined;
   readonly schedule: ScheduleTimer;
   /** Called with a warning about each corrupt file that does not prevent the log from opening. */
   readonly warn: (message: string) => void;
@@ -72,7 +74,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const log: LogOnDisk = {
     engine,
     files,
-    watermark: slots?.newest ?? null,
+    watermark: slots?.newest ? { ...slots.newest, earlierFormat: options.earlierLog?.format } : null,
     state: clampStateToScan(scan, stored),
   };
   const snapshot = await findSnapshotAheadOfLog(scan, log.state.commitHint, snapshots, options.warn);
@@ -83,8 +85,10 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   }
   const { state } = log;
   const written = await writeWatermark(files, log.watermark, state);
+  const { earlierLog } = options;
   return new DurableLog({
     engine,
+    earlierLog: earlierLog && { ...earlierLog, lastTerm: Math.min(earlierLog.lastTerm, scan.end.term) },
     recovered: toDurableState({ ...scan, terms: mergeTermRuns(scan, snapshots.manifests[0]) }, state),
     clusterTimeMs: Math.max(scan.clusterTimeMs, ...snapshots.manifests.map((each) => each.clusterTimeMs)),
     state,

@@ -7,7 +7,7 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, TermRun } from '../../raft/contract/types.ts';
 import { getUint53, UINT53_BYTES } from '../../wire/bytes/uint53.ts';
-import { ENVELOPE_FORMAT } from '../../wire/log/envelope.ts';
+import { isEnvelopeFormat } from '../../wire/log/envelope.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
 import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
@@ -188,6 +188,6 @@ const TIME_AT = 2;
  * invalid.
  */
 export function clusterTimeOf(data: Uint8Array): number {
-  if (data.length < TIME_AT + UINT53_BYTES || data[0] !== ENVELOPE_FORMAT) return 0;
+  if (data.length < TIME_AT + UINT53_BYTES || !isEnvelopeFormat(data[0] ?? 0)) return 0;
   return Math.max(0, getUint53(new DataView(data.buffer, data.byteOffset, data.byteLength), TIME_AT));
 }

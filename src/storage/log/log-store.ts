@@ -9,6 +9,7 @@ import { sumBy } from '../../base/sum.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { DurableState, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
+import { type EarlierLog, nameRules } from '../contract/earlier-formats.ts';
 import { corruptError, ioError } from '../contract/errors.ts';
 import type { ChainPoint } from '../contract/hash-chain.ts';
 import type {
@@ -56,6 +57,7 @@ const COMPACTION_WRITE_INTERVAL_MS = 50;
 
 export interface DurableLogOptions {
   readonly engine: KeyValueEngine;
+  readonly earlierLog?: EarlierLog | undefined;
   readonly recovered: DurableState;
   readonly clusterTimeMs: number;
   readonly state: StateRecord;
@@ -83,6 +85,7 @@ interface Truncation {
 export class DurableLog implements LogStore {
   readonly recovered: DurableState;
   readonly clusterTimeMs: number;
+  readonly earlierLog: EarlierLog | undefined;
   readonly #engine: KeyValueEngine;
   readonly #reader: LogReader;
   readonly #compaction: LogCompaction;
@@ -122,6 +125,7 @@ export class DurableLog implements LogStore {
   constructor(options: DurableLogOptions) {
     this.recovered = options.recovered;
     this.clusterTimeMs = options.clusterTimeMs;
+    this.earlierLog = options.earlierLog;
     this.#engine = options.engine;
     this.#reader = new LogReader(options.engine, options.maxCacheBytes, options.state.base.index);
     this.#compaction = new LogCompaction(options.engine, options.state.base, () =>
@@ -223,7 +227,7 @@ export class DurableLog implements LogStore {
   ): void {
     const last = Math.min(to, this.#state.end.index);
     callbackify(() => this.#reader.read(from, last, maxBytes))((error: Error | null, entries) => {
-      done(error, error === null ? entries : []);
+      done(error, error === null ? entries.map((entry) => nameRules(entry, this.earlierLog)) : []);
     });
   }
 

@@ -73,7 +73,7 @@ export async function writeWatermark(
   if (watermark !== null && watermark.writes === writes && watermark.end.index === end.index) {
     return watermark;
   }
-  const next: Watermark = { sequence: (watermark?.sequence ?? 0) + 1, writes, end };
+  const next: Watermark = { ...watermark, sequence: (watermark?.sequence ?? 0) + 1, writes, end };
   await new Promise<void>((resolve, reject) => {
     files.overwrite(WATERMARK_FILE, slotOffset(next), encodeSlot(next), (error) => {
       if (error === null) resolve();

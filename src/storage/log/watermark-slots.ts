@@ -10,11 +10,8 @@
  *         53   zeros to 4096
  */
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
-import {
-  CHECKSUM_HEADER_BYTES,
-  verifyChecksumHeader,
-  writeChecksumHeader,
-} from '../contract/checksum-header.ts';
+import { CHECKSUM_HEADER_BYTES, intactVersionOf, writeChecksumHeader } from '../contract/checksum-header.ts';
+import { EARLIER_FORMATS, type EarlierFormat, earlierLogOf } from '../contract/earlier-formats.ts';
 import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/hash-chain.ts';
 
 export const WATERMARK_FILE = 'quorate.watermark';
@@ -32,6 +29,11 @@ export interface Watermark {
   /** The number of log batches that were durable when this record was written. */
   readonly writes: number;
   readonly end: ChainPoint;
+  /**
+   * Set if the log began in an earlier format. The file then keeps that format's version, which tells a salvage
+   * the rules of the entries if the identity is lost.
+   */
+  readonly earlierFormat?: EarlierFormat | undefined;
 }
 
 export interface WatermarkSlots {
@@ -52,7 +54,8 @@ export function encodeSlot(watermark: Watermark): Uint8Array {
   setUint53(view, CHECKSUM_HEADER_BYTES, watermark.sequence);
   setUint53(view, CHECKSUM_HEADER_BYTES + 8, watermark.writes);
   writeChainPoint(slot, END_AT, watermark.end);
-  writeChecksumHeader(slot, WATERMARK_VERSION);
+  const earlier = EARLIER_FORMATS.find(({ directory }) => directory === watermark.earlierFormat);
+  writeChecksumHeader(slot, earlier?.watermark ?? WATERMARK_VERSION);
   return slot;
 }
 
@@ -67,11 +70,14 @@ export function decodeWatermarkFile(file: Uint8Array): WatermarkSlots {
   let unsupported: number | null = null;
   for (const number of [0, 1]) {
     const slot = file.subarray(number * SLOT_BYTES, (number + 1) * SLOT_BYTES);
-    const state = verifyChecksumHeader(slot, WATERMARK_VERSION);
-    if (state.kind === 'unsupported') unsupported = state.version;
-    const watermark = state.kind === 'valid' ? decodeSlot(slot, number) : null;
+    const version = intactVersionOf(slot);
+    const earlierFormat = earlierLogOf('watermark', version)?.format;
+    const isReadable = version === WATERMARK_VERSION || earlierFormat !== undefined;
+    if (!isReadable) unsupported = version ?? unsupported;
+    const watermark = isReadable ? decodeSlot(slot, number) : null;
     if (watermark === null) unreadable += 1;
-    else if (newest === null || watermark.sequence > newest.sequence) newest = watermark;
+    else if (newest === null || watermark.sequence > newest.sequence)
+      newest = { ...watermark, earlierFormat };
   }
   return { newest, unreadable, unsupported };
 }

@@ -162,7 +162,7 @@ export class DurableWatermark {
 
   #writeWatermarkFile(done: () => void): void {
     assert.equal(this.#writing, null, 'watermark writes must not overlap');
-    const next: Watermark = { sequence: this.#written.sequence + 1, ...this.#durable };
+    const next: Watermark = { ...this.#written, sequence: this.#written.sequence + 1, ...this.#durable };
     this.#writing = next;
     const covered = this.#unrecorded;
     this.#files.overwrite(WATERMARK_FILE, slotOffset(next), encodeSlot(next), (error) => {

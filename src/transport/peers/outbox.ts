@@ -144,6 +144,8 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':
+    case 'clockRequest':
+    case 'clockResponse':
     case 'logRegression':
       return HEAD_BYTES;
   }

@@ -3,12 +3,14 @@
  * requests and one timestamp from the leader (cluster time). A request is identified by the index of its
  * entry and its position in the envelope. Each sender is stored once. Numbers are big-endian:
  *
- *   offset 0   format version   1 byte, now 3
+ *   offset 0   format           1 byte, which names the rules for the requests (`FORMAT_OF_RULES`)
  *          1   kind             1 byte, now 1 (requests)
  *          2   cluster time     8 bytes, milliseconds
  *         10   request count    4 bytes
  *         14   sender count     4 bytes
- *         18   each sender      2 bytes length, 2 bytes quota weight, the principal, and after a space its credential
+ *         18   real time        only in format 4: 4 bytes pause, or all ones if it is unknown;
+ *                               8 bytes each for the earliest and the latest time of day, or zeros
+ *              each sender      2 bytes length, 2 bytes quota weight, the principal, and after a space its credential
  *              each request     8 bytes session, 8 bytes sequence number,
  *                               4 bytes index into the senders,
  *                               4 bytes operation length, operation
@@ -18,16 +20,13 @@
  * and the decoder throws.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import type { CommittedRequest } from '../../kv/contract/request.ts';
+import type { CommittedBatch, CommittedRequest, RealTime } from '../../kv/contract/request.ts';
+import type { RulesName } from '../../kv/contract/rules.ts';
+import type { Entry } from '../../raft/contract/entry.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 import { readUtf8, writeAscii } from '../bytes/utf8.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { decodePrefixedOperation } from '../operations/session-prefix.ts';
-
-export interface Envelope {
-  readonly clusterTimeMs: number;
-  readonly requests: readonly CommittedRequest[];
-}
 
 /**
  * A request whose operation is still in the client's encoding. Those bytes may begin with a session prefix
@@ -48,12 +47,25 @@ interface WeightedSender extends Sender {
   readonly weight: number;
 }
 
-export const ENVELOPE_FORMAT = 3;
+/** Directory formats 8 and 9 stored 3. Their entries get another byte when they are read (`withRules`). */
+const FORMAT_OF_RULES: Readonly<Record<RulesName, number>> = {
+  'format 8': 0x88,
+  'format 9': 0x89,
+  '0.3': 3,
+  '0.4': 4,
+};
+const RULES_OF_FORMAT = new Map(
+  Object.keys(FORMAT_OF_RULES)
+    .filter((name): name is RulesName => name in FORMAT_OF_RULES)
+    .map((name) => [FORMAT_OF_RULES[name], name]),
+);
 const KIND_REQUESTS = 1;
 const TIME_OFFSET = 2;
 const REQUESTS_OFFSET = 10;
 const PRINCIPALS_OFFSET = 14;
 const HEADER_BYTES = 18;
+const REAL_TIME_BYTES = 20;
+const UNKNOWN_PAUSE = 0xffff_ffff;
 const PRINCIPAL_HEADER_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
 
@@ -83,23 +95,25 @@ function senderText({ principal, credential }: Sender): string {
 /**
  * Encodes requests as the data of one log entry. `weights` is the leader's setting for the clients' quota
  * weights. The weights are stored in the entry, so that every node enforces the same quotas regardless of its
- * own settings.
+ * own settings. With `realTime`, the entry has the rules of feature level 0.4, and otherwise those of 0.3.
  */
 export function encodeEnvelope(
   clusterTimeMs: number,
   requests: readonly EncodedRequest[],
   weights?: PrincipalWeights,
+  realTime?: RealTime,
 ): Uint8Array {
+  let at = HEADER_BYTES + (realTime === undefined ? 0 : REAL_TIME_BYTES);
   const { senders, numbers } = indexSenders(requests);
   // The leader caches the entry, so it must not keep a block of the pool (bytes/unpooled.ts).
-  const target = Buffer.allocUnsafeSlow(envelopeBytes(requests, senders.keys()));
+  const target = Buffer.allocUnsafeSlow(at + bodyBytes(requests, senders.keys()));
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
-  view.setUint8(0, ENVELOPE_FORMAT);
+  view.setUint8(0, FORMAT_OF_RULES[realTime === undefined ? '0.3' : '0.4']);
   view.setUint8(1, KIND_REQUESTS);
   setUint53(view, TIME_OFFSET, clusterTimeMs);
   view.setUint32(REQUESTS_OFFSET, requests.length);
   view.setUint32(PRINCIPALS_OFFSET, senders.size);
-  let at = HEADER_BYTES;
+  if (realTime !== undefined) writeRealTime(view, realTime);
   for (const [text, { principal }] of senders) {
     view.setUint16(at, text.length);
     view.setUint16(at + 2, weights?.get(principal) ?? 1);
@@ -119,6 +133,22 @@ export function encodeEnvelope(
     ordinal += 1;
   }
   return target;
+}
+
+function writeRealTime(view: DataView, { pausedMs, timeOfDay }: RealTime): void {
+  view.setUint32(HEADER_BYTES, pausedMs === null ? UNKNOWN_PAUSE : Math.min(pausedMs, UNKNOWN_PAUSE - 1));
+  setUint53(view, HEADER_BYTES + 4, timeOfDay?.earliestMs ?? 0);
+  setUint53(view, HEADER_BYTES + 12, timeOfDay?.latestMs ?? 0);
+}
+
+function readRealTime(view: DataView): RealTime {
+  const pausedMs = view.getUint32(HEADER_BYTES);
+  const earliestMs = readUint53OrThrow(view, HEADER_BYTES + 4);
+  const latestMs = readUint53OrThrow(view, HEADER_BYTES + 12);
+  return {
+    pausedMs: pausedMs === UNKNOWN_PAUSE ? null : pausedMs,
+    timeOfDay: latestMs === 0 ? null : { earliestMs, latestMs },
+  };
 }
 
 interface NumberedSender extends Sender {
@@ -147,18 +177,40 @@ function indexSenders(requests: readonly Sender[]): {
   return { senders, numbers };
 }
 
-function envelopeBytes(requests: readonly EncodedRequest[], senders: Iterable<string>): number {
-  let bytes = HEADER_BYTES;
+function bodyBytes(requests: readonly EncodedRequest[], senders: Iterable<string>): number {
+  let bytes = 0;
   for (const text of senders) bytes += PRINCIPAL_HEADER_BYTES + text.length;
   for (const { operation } of requests) bytes += REQUEST_HEADER_BYTES + operation.length;
   return bytes;
 }
 
+const NO_REQUESTS: CommittedBatch = { rules: '0.3', clusterTimeMs: 0, requests: [] };
+
+/** Returns what the state machine applies for an entry of any kind. */
+export function batchOf(entry: Entry): CommittedBatch {
+  return entry.kind === 'command' ? decodeEnvelope(entry.data) : NO_REQUESTS;
+}
+
+/** Makes an entry from directory format 8 or 9 name its rules, unless it does. */
+export function withRules(entry: Entry, rules: 'format 8' | 'format 9'): Entry {
+  if (entry.kind !== 'command' || entry.data[0] !== FORMAT_OF_RULES['0.3']) return entry;
+  return { ...entry, data: entry.data.with(0, FORMAT_OF_RULES[rules]) };
+}
+
+export function isEnvelopeFormat(format: number): boolean {
+  return RULES_OF_FORMAT.has(format);
+}
+
 /** Decodes the data of a command entry. Throws if it is malformed. Keys and values are views of `data`. */
-export function decodeEnvelope(data: Uint8Array): Envelope {
-  const view = validateHeaderAndGetView(data);
+export function decodeEnvelope(data: Uint8Array): CommittedBatch {
+  const { view, rules } = readHeader(data);
+  const realTime = rules === '0.4' ? readRealTime(view) : undefined;
   const count = view.getUint32(REQUESTS_OFFSET);
-  const { principals, end: start } = decodePrincipals(data, view);
+  const { principals, end: start } = decodePrincipals(
+    data,
+    view,
+    HEADER_BYTES + (realTime === undefined ? 0 : REAL_TIME_BYTES),
+  );
   const requests: CommittedRequest[] = [];
   let at = start;
   for (let ordinal = 0; ordinal < count; ordinal += 1) {
@@ -184,16 +236,17 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     at = end;
   }
   if (at !== data.length) throw new Error('unexpected bytes after the last batched request');
-  return { clusterTimeMs: readUint53OrThrow(view, TIME_OFFSET), requests };
+  return { rules, clusterTimeMs: readUint53OrThrow(view, TIME_OFFSET), realTime, requests };
 }
 
 function decodePrincipals(
   data: Uint8Array,
   view: DataView,
+  start: number,
 ): { readonly principals: readonly WeightedSender[]; readonly end: number } {
   const count = view.getUint32(PRINCIPALS_OFFSET);
   const principals: WeightedSender[] = [];
-  let at = HEADER_BYTES;
+  let at = start;
   while (principals.length < count) {
     const from = at + PRINCIPAL_HEADER_BYTES;
     const weight = view.getUint16(at + 2);
@@ -209,7 +262,7 @@ function decodePrincipals(
 
 /** Returns the leader's timestamp in a command entry, without decoding the entry's requests. */
 export function peekClusterTime(data: Uint8Array): number {
-  return readUint53OrThrow(validateHeaderAndGetView(data), TIME_OFFSET);
+  return readUint53OrThrow(readHeader(data).view, TIME_OFFSET);
 }
 
 function readUint53OrThrow(view: DataView, at: number): number {
@@ -218,12 +271,13 @@ function readUint53OrThrow(view: DataView, at: number): number {
   return value;
 }
 
-function validateHeaderAndGetView(data: Uint8Array): DataView {
+function readHeader(data: Uint8Array): { readonly view: DataView; readonly rules: RulesName } {
   if (data.length < HEADER_BYTES) throw new Error(`request batch header is truncated (${data.length} bytes)`);
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
   const format = view.getUint8(0);
-  if (format !== ENVELOPE_FORMAT) throw new Error(`unknown envelope format ${format}`);
+  const rules = RULES_OF_FORMAT.get(format);
+  if (rules === undefined) throw new Error(`unknown envelope format ${format}`);
   const kind = view.getUint8(1);
   if (kind !== KIND_REQUESTS) throw new Error(`unknown envelope kind ${kind}`);
-  return view;
+  return { view, rules };
 }

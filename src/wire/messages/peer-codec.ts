@@ -439,6 +439,8 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   },
   outline: { tag: 35, fields: { outline } },
   forked: { tag: 36, fields: { index: count } },
+  clockRequest: { tag: 43, fields: { sentAt: count } },
+  clockResponse: { tag: 44, fields: { sentAt: count, timeOfDayMs: count } },
   stateDigest: { tag: 32, fields: { format: count, at: position, digest: hexId } },
 });
 

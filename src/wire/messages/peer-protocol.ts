@@ -151,6 +151,12 @@ export type PeerMessage =
    * Reports whether the sender is low on disk space or memory. Repeated for as long as the condition lasts.
    */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
+  /**
+   * Asks for the receiver's time of day (server/cluster/voter-clocks.ts). The response repeats `sentAt`. Only
+   * for a peer that supports feature level 0.4.
+   */
+  | { readonly type: 'clockRequest'; readonly sentAt: number }
+  | { readonly type: 'clockResponse'; readonly sentAt: number; readonly timeOfDayMs: number }
   /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
   /**

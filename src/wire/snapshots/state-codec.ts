@@ -19,6 +19,7 @@
  *  13, 14        like 5 and 6 for a record that expires, with its deadline in place of the lease
  *  15, 16        like 6 and 14 for a put that kept the value of its key, without the value
  *  17 login      id of a login token, id of its user, expiry, deadline
+ *  18 clocks     cluster time, total outage, time of day, its upper bound; from feature level 0.4
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
  * All other fields are 8-byte big-endian numbers; ids and leases are signed.
@@ -70,6 +71,7 @@ export const ROW_KIND = {
   keepingPut: 15,
   expiringKeepingPut: 16,
   login: 17,
+  clocks: 18,
 } as const satisfies Record<
   StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut',
   number
@@ -227,6 +229,14 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       return { type: 'import', ...decodeImport(reader) };
     case ROW_KIND.leaseLimit:
       return { type: 'leaseLimit', maxLeases: readCount(reader) };
+    case ROW_KIND.clocks:
+      return {
+        type: 'clocks',
+        atMs: readCount(reader),
+        outageMs: readCount(reader),
+        timeOfDayMs: readCount(reader),
+        latestTimeOfDayMs: readCount(reader),
+      };
     case ROW_KIND.record:
     case ROW_KIND.expiringRecord:
       return { type: 'record', record: decodeRecord(reader, kind) };

@@ -102,6 +102,12 @@ export class StateRowWriter {
       case 'leaseLimit':
         this.#writeCount(row.maxLeases);
         return EMPTY_BYTES;
+      case 'clocks':
+        this.#writeCount(row.atMs);
+        this.#writeCount(row.outageMs);
+        this.#writeCount(row.timeOfDayMs);
+        this.#writeCount(row.latestTimeOfDayMs);
+        return EMPTY_BYTES;
       case 'session':
         this.#writeId(row.id);
         this.#writeId(row.number);

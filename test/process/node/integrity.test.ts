@@ -31,8 +31,8 @@ async function flipBitOf(value: Uint8Array, dataDir: string): Promise<void> {
 function makeWrong(node: RunningNode): void {
   const machine = node.runtime?.machine ?? expect.unreachable();
   const begin = machine.begin.bind(machine);
-  machine.begin = (index, clusterTimeMs, requests, term) =>
-    begin(index, clusterTimeMs + 60_000, requests, term);
+  machine.begin = (position, batch, isAwaited) =>
+    begin(position, { ...batch, clusterTimeMs: batch.clusterTimeMs + 60_000 }, isAwaited);
 }
 
 test('a node detects a flipped bit in a LevelDB table by itself, and its log is replaced', async () => {

@@ -18,7 +18,8 @@ import { Nodes, until } from '../../support/in-process-nodes.ts';
 function spoil(node: RunningNode): WeakRef<object> {
   const machine = node.runtime?.machine ?? expect.unreachable();
   const begin = machine.begin.bind(machine);
-  machine.begin = (index, clusterTimeMs, ...rest) => begin(index, clusterTimeMs + 60_000, ...rest);
+  machine.begin = (position, batch, isAwaited) =>
+    begin(position, { ...batch, clusterTimeMs: batch.clusterTimeMs + 60_000 }, isAwaited);
   // The log of changes refers to the records, and the machine and all watches refer to it.
   return new WeakRef(machine.changes);
 }

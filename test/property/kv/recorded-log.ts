@@ -111,7 +111,10 @@ export class RecordedLog {
   /** Begins the next entry without any queries in between. The responses are added while it continues. */
   beginNext(machine: StateMachine): readonly OperationResponse[] {
     const { clusterTimeMs, requests } = this.#entries[machine.appliedIndex] ?? NOTHING;
-    return machine.begin(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
+    return machine.begin(
+      { index: machine.appliedIndex + 1, term: TERM },
+      { rules: '0.4', clusterTimeMs, requests },
+    );
   }
 
   /** Returns the responses and digests of the recorded machine after `index`. */

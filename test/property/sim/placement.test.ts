@@ -163,17 +163,15 @@ test('a replica with a wrong state repairs itself', async () => {
   const machine = cluster.node('n4').running?.runtime?.machine;
   if (machine === undefined) throw new Error('n4 has no state');
   const begin = machine.begin.bind(machine);
-  machine.begin = (index, clusterTimeMs, requests, term) =>
-    begin(
-      index,
-      clusterTimeMs,
-      requests.map((request) =>
+  machine.begin = (position, batch) =>
+    begin(position, {
+      ...batch,
+      requests: batch.requests.map((request) =>
         request.operation.type === 'put'
           ? { ...request, operation: { ...request.operation, value: Buffer.from('wrong') } }
           : request,
       ),
-      term,
-    );
+    });
   for (const key of ['one', 'two', 'three']) {
     await cluster.put([{ key, value: Buffer.from('x') }]);
     await cluster.run(1_500);

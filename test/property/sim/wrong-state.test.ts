@@ -27,8 +27,7 @@ function spoil(node: SimulatedNode): void {
   const machine = node.running?.runtime?.machine;
   if (machine === undefined) throw new Error(`${node.id} has no state`);
   const begin = machine.begin.bind(machine);
-  machine.begin = (index, clusterTimeMs, requests, term) =>
-    begin(index, clusterTimeMs, requests.map(rotten), term);
+  machine.begin = (position, batch) => begin(position, { ...batch, requests: batch.requests.map(rotten) });
 }
 
 function serves({ running }: SimulatedNode): boolean {

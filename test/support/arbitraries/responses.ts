@@ -18,7 +18,7 @@ import type {
   WriteResolution,
   WriteResponse,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { withRemainingMs } from '../../../src/ops/expiry.ts';
+import { DeadlineClocks } from '../../../src/kv/tables/deadline-clocks.ts';
 import { ids } from './operations.ts';
 import { bytes, count, int64, key, name, orNull } from './values.ts';
 
@@ -32,7 +32,7 @@ export const storedRecord: Arbitrary<KvRecord> = fc.oneof(
 
 export const kvRecord: Arbitrary<KvRecord> = fc
   .tuple(storedRecord, count)
-  .map(([record, nowMs]) => withRemainingMs(record, nowMs));
+  .map(([record, nowMs]) => new DeadlineClocks().withRemainingMs(record, nowMs));
 
 const stepFailure: Arbitrary<StepFailure> = fc.oneof(
   fc.record({ code: fc.constant('CONFLICT' as const), current: orNull(kvRecord) }),

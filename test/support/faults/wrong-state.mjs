@@ -35,11 +35,11 @@ function corrupt() {
   if (machine === undefined) throw new Error('there is no state machine');
   const { begin } = machine;
   machine.begin = function beginWrong(
-    /** @type {number} */ index,
-    /** @type {number} */ clusterTimeMs,
+    /** @type {unknown} */ position,
+    /** @type {{ clusterTimeMs: number }} */ batch,
     /** @type {readonly unknown[]} */ ...others
   ) {
     machine.begin = begin;
-    return begin.call(this, index, clusterTimeMs + aheadMs, ...others);
+    return begin.call(this, position, { ...batch, clusterTimeMs: batch.clusterTimeMs + aheadMs }, ...others);
   };
 }

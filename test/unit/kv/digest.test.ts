@@ -157,6 +157,7 @@ test('replaced, incremented and deleted records do not affect the digest after t
 const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   records: ({ records }) => records.digest.add(LANES),
   history: ({ history }) => history.events.total.add(LANES),
+  clocks: ({ clocks }) => clocks.advance(0, { pausedMs: 1, timeOfDay: null }),
   imports: ({ imports }) => imports.digest.add(LANES),
   leases: ({ leases }) => leases.digest.add(LANES),
   leaseLimit: ({ leaseLimit }) => leaseLimit.set(7),

@@ -29,7 +29,10 @@ function load(rows: readonly StateRow[]): Store {
 
 /** Applies the next entry, and returns how often it has paused. */
 function pausesOf({ machine }: Store, operation: Operation): number {
-  machine.begin(machine.appliedIndex + 1, 0, [request(operation)], 1);
+  machine.begin(
+    { index: machine.appliedIndex + 1, term: 1 },
+    { rules: '0.4', clusterTimeMs: 0, requests: [request(operation)] },
+  );
   let pauses = 0;
   for (; machine.isUnfinished; pauses += 1) machine.advance(1);
   return pauses;

@@ -117,7 +117,10 @@ test('the end of a lease with the most claims is applied in short steps', () => 
   store.run(...Array.from({ length: MAX_CLAIMS }, () => push()));
   store.run(...Array.from({ length: MAX_CLAIMS / 100 }, (_, at) => take(1n, at + 1, { maxJobs: 100 })));
   const { machine } = store;
-  machine.begin(machine.appliedIndex + 1, 0, [request({ type: 'leaseRevoke', id: 1n })], 1);
+  machine.begin(
+    { index: machine.appliedIndex + 1, term: 1 },
+    { rules: '0.4', clusterTimeMs: 0, requests: [request({ type: 'leaseRevoke', id: 1n })] },
+  );
   while (machine.isUnfinished) {
     const { workUs } = machine;
     machine.advance(1_000);

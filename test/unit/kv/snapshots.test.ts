@@ -42,6 +42,7 @@ function line(row: StateRow): string {
     case 'scalars':
     case 'lease':
     case 'leaseLimit':
+    case 'clocks':
     case 'session':
     case 'storedResponse':
     case 'fence':

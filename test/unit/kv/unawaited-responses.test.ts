@@ -33,7 +33,11 @@ const tellingOperations: readonly Operation[] = [
 
 function apply(machine: StateMachine, operations: readonly Operation[], isAwaited: boolean, session = 0n) {
   const requests = operations.map((operation, at) => ({ ...request(operation), session, sequence: at + 1 }));
-  const responses = machine.begin(machine.appliedIndex + 1, 0, requests, 1, () => isAwaited);
+  const responses = machine.begin(
+    { index: machine.appliedIndex + 1, term: 1 },
+    { rules: '0.4', clusterTimeMs: 0, requests },
+    () => isAwaited,
+  );
   machine.advance(Number.POSITIVE_INFINITY);
   return responses;
 }

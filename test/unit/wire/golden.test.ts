@@ -33,12 +33,19 @@ describe('the bytes of version 1', () => {
     const data = encodeEnvelope(2 ** 41, [{ ...head, operation: encodeOperation(operation) }]);
     expect(Buffer.from(data).toString('hex')).toBe(GOLDEN['envelope']);
     const requests = [{ ...head, acknowledgedThrough: 0, weight: 1, operation }];
-    expect(plainBytes(decodeEnvelope(data))).toEqual({ clusterTimeMs: 2 ** 41, requests });
+    expect(plainBytes(decodeEnvelope(data))).toEqual({ rules: '0.3', clusterTimeMs: 2 ** 41, requests });
+  });
+
+  it('are unchanged for an envelope with real time', () => {
+    const realTime = { pausedMs: 700, timeOfDay: { earliestMs: 2 ** 40, latestMs: 2 ** 40 + 3 } };
+    const data = encodeEnvelope(2 ** 41, [], undefined, realTime);
+    expect(Buffer.from(data).toString('hex')).toBe(GOLDEN['envelope 0.4']);
+    expect(decodeEnvelope(data)).toEqual({ rules: '0.4', clusterTimeMs: 2 ** 41, realTime, requests: [] });
   });
 
   it('are recorded for every current format, and for no other', () => {
     expect(Object.keys(GOLDEN).toSorted()).toEqual(
-      ['envelope', ...formats.map(({ title }) => title)].toSorted(),
+      ['envelope', 'envelope 0.4', ...formats.map(({ title }) => title)].toSorted(),
     );
   });
 });

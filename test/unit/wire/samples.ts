@@ -433,6 +433,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   arriving: { type: 'arriving' },
   durableWrites: { type: 'durableWrites', writes: 812 },
   rememberedWrites: { type: 'rememberedWrites', writes: 812 },
+  clockRequest: { type: 'clockRequest', sentAt: 5_000 },
+  clockResponse: { type: 'clockResponse', sentAt: 5_000, timeOfDayMs: 1_800_000_000_000 },
   stateDigest: {
     type: 'stateDigest',
     format: 1,

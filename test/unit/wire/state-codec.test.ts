@@ -31,6 +31,13 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     isShared: false,
     principal,
   },
+  clocks: {
+    type: 'clocks',
+    atMs: 5,
+    outageMs: 2 ** 33,
+    timeOfDayMs: 2 ** 41,
+    latestTimeOfDayMs: 2 ** 41 + 3,
+  },
   session: {
     type: 'session',
     id: session,

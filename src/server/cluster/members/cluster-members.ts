@@ -32,6 +32,7 @@ import { findUnclaimedRegistration } from '../../../wire/names/registrations.ts'
 import {
   describeRequiredRelease,
   INITIAL_FEATURE_LEVEL,
+  LEVEL_0_4,
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../../wire/versions.ts';
@@ -148,7 +149,12 @@ export class ClusterMembers {
    * committed, because a new leader could still discard an uncommitted one.
    */
   get level(): number {
-    return this.#committedMembership?.membership.level ?? INITIAL_FEATURE_LEVEL;
+    return Math.max(this.#committedMembership?.membership.level ?? 0, this.#lowestLevel);
+  }
+
+  /** No version before 0.4 can run in a cluster of an earlier directory format, so it need not wait for any. */
+  get #lowestLevel(): number {
+    return this.#directory.identity.earlierLog === undefined ? INITIAL_FEATURE_LEVEL : LEVEL_0_4;
   }
 
   /**
@@ -341,7 +347,8 @@ export class ClusterMembers {
   updateLevelAndZones(runtime: MembershipRuntime | null, supported: SupportedFeatureLevels): void {
     if (!isLeading(runtime)) return;
     const context = this.#membershipContext(runtime);
-    proposeMembership(runtime, planFeatureLevelUpgrade(context, supported) ?? planZoneUpdate(context));
+    const upgrade = planFeatureLevelUpgrade(context, supported, this.#lowestLevel);
+    proposeMembership(runtime, upgrade ?? planZoneUpdate(context));
   }
 
   #membershipContext(runtime: MembershipRuntime): MembershipContext {

@@ -141,15 +141,16 @@ export function planZoneUpdate({ status, roster }: MembershipContext): Membershi
 }
 
 /**
- * Returns a membership with the highest feature level (format and protocol version) that all members support.
- * Returns null if the level cannot be raised now.
+ * Returns a membership with the highest feature level (format and protocol version) that all members support,
+ * which is `lowestLevel` while that is unknown. * Returns null if the level cannot be raised now.
  */
 export function planFeatureLevelUpgrade(
   { status, roster }: MembershipContext,
   supported: Pick<SupportedFeatureLevels, 'highestCommonLevel'>,
+  lowestLevel = INITIAL_FEATURE_LEVEL,
 ): Membership | null {
   const { membership, mayReconfigure } = status;
-  const level = supported.highestCommonLevel(membersOf(membership), status.id);
-  if (level === null || level <= (membership.level ?? INITIAL_FEATURE_LEVEL) || !mayReconfigure) return null;
+  const level = supported.highestCommonLevel(membersOf(membership), status.id) ?? lowestLevel;
+  if (level <= (membership.level ?? INITIAL_FEATURE_LEVEL) || !mayReconfigure) return null;
   return { ...membership, roster, level };
 }

@@ -2,7 +2,8 @@
  * Tracks the feature levels (format and protocol versions) that the members support
  * (docs/internals/storage.md#feature-levels). A member's level counts only after the member has been
  * connected for ten seconds. So if a new version fails right after its start, the cluster's level has not
- * been raised yet, and the node can still be downgraded.
+ * been raised yet, and the node can still be downgraded. A cluster that has never had an older
+ * version does not wait.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
@@ -14,17 +15,22 @@ export class SupportedFeatureLevels {
   readonly #clock: Pick<HostClock, 'now'>;
   readonly #own: number;
   readonly #startedAt: Millis;
+  #waitMs: Millis;
   readonly #peers = new Map<MemberId, { readonly level: number; readonly since: Millis }>();
 
   /** `own` is the highest feature level (format and protocol version) that this node supports. */
-  constructor(clock: Pick<HostClock, 'now'>, own: number) {
+  constructor(clock: Pick<HostClock, 'now'>, own: number, { isNewCluster = false } = {}) {
+    this.#waitMs = isNewCluster ? 0 : CONNECTED_MS;
     this.#clock = clock;
     this.#own = own;
     this.#startedAt = clock.now();
   }
 
-  linkUp(peer: MemberId, level: number): void {
+  /** Returns the highest level that both this node and the peer support. */
+  linkUp(peer: MemberId, level: number): number {
     this.#peers.set(peer, { level, since: this.#clock.now() });
+    if (level < this.#own) this.#waitMs = CONNECTED_MS;
+    return Math.min(level, this.#own);
   }
 
   linkDown(peer: MemberId): void {
@@ -33,10 +39,10 @@ export class SupportedFeatureLevels {
 
   /**
    * Returns the highest feature level (format and protocol version) that all `members` support. Returns null
-   * unless all of them have been connected for `CONNECTED_MS`.
+   * unless all of them have been connected for long enough.
    */
   highestCommonLevel(members: readonly MemberId[], self: MemberId): number | null {
-    const since = this.#clock.now() - CONNECTED_MS;
+    const since = this.#clock.now() - this.#waitMs;
     if (this.#startedAt > since) return null;
     let common = this.#own;
     for (const id of members) {

@@ -26,6 +26,7 @@ import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import type { FleetGrace } from './fleet-grace.ts';
+import { type RealTimeRecorder } from './real-time-recorder.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**
@@ -42,7 +43,7 @@ const MAX_SESSIONS_PER_EXPIRY = 256;
  * While there are leases or keys that expire, the leader writes the cluster time to the log at least this
  * often. Heartbeats carry the time in between, but nodes keep that only in memory. After a restart of all
  * nodes, cluster time continues from the last entry, so this interval limits how much the restart extends
- * each TTL.
+ * each lease.
  */
 export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 
@@ -53,12 +54,13 @@ export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 export type ProposeOperation = (operation: Operation, onAppended: (index: LogIndex | null) => void) => void;
 
 /** Returns the operation that is due at this cluster time, or null. */
-type FindDueOperation = (timeMs: Millis, term: Term) => Operation | null;
+type FindDueOperation = (timeMs: Millis, term: Term, now: Millis) => Operation | null;
 
 interface ExpirerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
+  readonly realTime: Pick<RealTimeRecorder, 'isEntryDue'>;
   readonly grace: Pick<FleetGrace, 'allowedOverdueMs'>;
   readonly meters: NodeMetrics;
   readonly timers: TimerQueue;
@@ -105,7 +107,7 @@ export class Expirer {
         this.#checkedTimeMs < machine.earliestKeyDeadlineMs
           ? null
           : { type: 'keyExpire', limit: MAX_KEYS_PER_EXPIRY },
-      (timeMs) => this.#timeCheckpointIfDue(timeMs),
+      (timeMs, _, now) => this.#timeCheckpointIfDue(timeMs, now),
     ];
     this.#tasks = finders.map((findDue) => new RecurringProposal(findDue));
   }
@@ -145,16 +147,17 @@ export class Expirer {
     const timeMs = clock.stamp(now);
     if (isCheckDue) this.#checkedTimeMs = timeMs;
     for (const task of this.#tasks) {
-      if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle)) task.run(timeMs, term, propose);
+      if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle))
+        task.run(timeMs, term, now, propose);
     }
-    // Leases and keys must not age while the process is paused, but the loop detects a pause only by waking
+    // Leases must not age while the process is paused, but the loop detects a pause only by waking
     // up late (pause-detector.ts). Heartbeats wake a leader with peers often enough; one without needs this
     // timer.
     if (this.#hasAgingData && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
     // Sleep until one interval before the next deadline. Cluster time never runs faster than this node's
     // clock, so the deadline cannot come sooner. Because the timer is early, a pause that lasts beyond the
     // deadline delays it by at least one interval, which is enough to skip a check (`#hasSkipped`).
-    const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
+    const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs(timeMs, now));
     this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
   }
 
@@ -175,15 +178,17 @@ export class Expirer {
   }
 
   /** The cluster time at which the next time checkpoint is due; infinite if none is needed. */
-  get #timeCheckpointDueMs(): Millis {
-    return this.#hasAgingData ? this.#parts.machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
+  #timeCheckpointDueMs(timeMs: Millis, now: Millis): Millis {
+    const { machine, realTime } = this.#parts;
+    if (machine.expiringKeyCount > 0 && realTime.isEntryDue(now, timeMs)) return timeMs;
+    return this.#hasAgingData ? machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
   }
 
   /**
-   * Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due.
+   * Returns an empty lease renewal, which only writes the time to the log, or null if none is due.
    */
-  #timeCheckpointIfDue(timeMs: Millis): Operation | null {
-    return timeMs < this.#timeCheckpointDueMs ? null : { type: 'leaseRenew', ids: [] };
+  #timeCheckpointIfDue(timeMs: Millis, now: Millis): Operation | null {
+    return timeMs < this.#timeCheckpointDueMs(timeMs, now) ? null : { type: 'leaseRenew', ids: [] };
   }
 }
 
@@ -220,8 +225,8 @@ class RecurringProposal {
     this.#round += 1;
   }
 
-  run(timeMs: Millis, term: Term, propose: ProposeOperation): void {
-    const operation = this.#findDue(timeMs, term);
+  run(timeMs: Millis, term: Term, now: Millis, propose: ProposeOperation): void {
+    const operation = this.#findDue(timeMs, term, now);
     this.reset();
     if (operation === null) return;
     this.#entry = 'proposed';

@@ -5,8 +5,8 @@ import type { ApiResponse } from '../../../api/connection.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { MAX_PAGE_DISK_WAIT_US, type WorkMeter } from '../../../kv/cost/meter.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
+import { type StateMachine } from '../../../kv/state-machine.ts';
 import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
-import { withRemainingMs } from '../../../ops/expiry.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import { encodeWatchEvents } from '../../../wire/messages/watch-events.ts';
 import type { ServerWatch } from './watch-types.ts';
@@ -63,6 +63,8 @@ export interface RevisionChanges {
   readonly hasMore: boolean;
 }
 
+/** Returns a record as a client gets it. */
+type WithRemainingMs = (record: KvRecord) => KvRecord;
 type DiskMeter = Pick<WorkMeter, 'diskWaitUs'>;
 
 /** Returns a function that tells whether the reads from now on have waited too long for the disk. */
@@ -79,7 +81,7 @@ function* toEventBatches(
   { changes, hasMore }: RevisionChanges,
   previous: boolean,
   batchBytes: number,
-  nowMs: number,
+  withRemainingMs: WithRemainingMs,
   meter: DiskMeter,
 ): Generator<EventBatch> {
   let hasWaitedTooLong = limitDiskWait(meter);
@@ -95,7 +97,7 @@ function* toEventBatches(
       bytes = LIST_BYTES;
       ({ position } = change);
     }
-    const event = toWatchEvent(change, previous, nowMs);
+    const event = toWatchEvent(change, previous, withRemainingMs);
     events.push(event);
     const own = event.type === 'put' ? sizeOf(event.record) : event.key.length;
     bytes += EVENT_BYTES + own + sizeOf(event.previous);
@@ -110,29 +112,29 @@ function* toEventBatches(
  * select different changes.
  */
 export class EventBatchCache {
-  readonly #nowMs: number;
+  readonly #withRemainingMs: WithRemainingMs;
   readonly #meter: DiskMeter;
   #cachedBytes = 0;
   readonly #withPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
   readonly #withoutPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
 
   /** `nowMs` is the cluster time from which the remaining time of records is measured. */
-  constructor(nowMs: number, meter: DiskMeter) {
-    this.#nowMs = nowMs;
-    this.#meter = meter;
+  constructor(nowMs: number, machine: Pick<StateMachine, 'clocks' | 'diskWaitUs'>) {
+    this.#withRemainingMs = (record) => machine.clocks.withRemainingMs(record, nowMs);
+    this.#meter = machine;
   }
 
   batchesOf(revisionChanges: RevisionChanges, previous: boolean, batchBytes: number): Iterable<EventBatch> {
     const { changes, hasMore } = revisionChanges;
     const [change] = changes;
     if (change === undefined || hasMore) {
-      return toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs, this.#meter);
+      return toEventBatches(revisionChanges, previous, batchBytes, this.#withRemainingMs, this.#meter);
     }
     const cache = previous ? this.#withPrevious : this.#withoutPrevious;
     const name = changes.length === 1 ? change.position : changes;
     const shared = cache.get(name);
     if (shared !== undefined) return shared;
-    const batches = toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs, this.#meter);
+    const batches = toEventBatches(revisionChanges, previous, batchBytes, this.#withRemainingMs, this.#meter);
     const first = batches.next();
     if (first.done === true) return [];
     if (first.value.more) return prepend(first.value, batches);
@@ -152,11 +154,15 @@ function* prepend(first: EventBatch, others: Iterable<EventBatch>): Generator<Ev
   yield* others;
 }
 
-function toWatchEvent(change: KeyChange, previous: boolean, nowMs: number): WireWatchEvent {
+function toWatchEvent(
+  change: KeyChange,
+  previous: boolean,
+  withRemainingMs: WithRemainingMs,
+): WireWatchEvent {
   const replaced = previous ? change.before() : null;
-  const before = replaced && withRemainingMs(replaced, nowMs);
+  const before = replaced && withRemainingMs(replaced);
   const record = change.after();
-  if (record !== null) return { type: 'put', record: withRemainingMs(record, nowMs), previous: before };
+  if (record !== null) return { type: 'put', record: withRemainingMs(record), previous: before };
   return { type: 'delete', key: latin1ToBytes(change.text), revision: change.revision, previous: before };
 }
 

@@ -4,7 +4,7 @@ import type { OperationResponse } from '../../../kv/contract/operation-and-query
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
-import { decodeEnvelope } from '../../../wire/log/envelope.ts';
+import { batchOf } from '../../../wire/log/envelope.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';
 import type { Micros } from '../../scheduling/lane.ts';
@@ -54,7 +54,7 @@ interface EntryInProgress {
 interface ApplierParts {
   readonly machine: StateMachine;
   readonly writes: AppendedWrites;
-  readonly deps: Pick<LoopDeps, 'applied' | 'reportDigest' | 'scheduler'>;
+  readonly deps: Pick<LoopDeps, 'applied' | 'outageSubtracted' | 'reportDigest' | 'scheduler'>;
   readonly options: ApplierOptions;
 }
 
@@ -66,7 +66,7 @@ interface ApplierParts {
 export class Applier {
   readonly #machine: StateMachine;
   readonly #writes: AppendedWrites;
-  readonly #deps: Pick<LoopDeps, 'applied' | 'reportDigest' | 'scheduler'>;
+  readonly #deps: Pick<LoopDeps, 'applied' | 'outageSubtracted' | 'reportDigest' | 'scheduler'>;
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
   #applied: LogPosition;
@@ -172,14 +172,15 @@ export class Applier {
   }
 
   #beginEntry(entry: Entry): void {
-    const { clusterTimeMs, requests } =
-      entry.kind === 'command' ? decodeEnvelope(entry.data) : EMPTY_ENVELOPE;
+    const batch = batchOf(entry);
+    const { clusterTimeMs, requests } = batch;
     this.#writes.beginEntry(entry);
     const { writes, readBytes } = this.#machine.appliedTally;
     this.#entryStart = { requestCount: requests.length, writes, readBytes };
-    const responses = this.#machine.begin(entry.index, clusterTimeMs, requests, entry.term, (ordinal) =>
-      this.#writes.isAwaited(ordinal),
-    );
+    const { clocks } = this.#machine;
+    const { outageMs } = clocks;
+    const responses = this.#machine.begin(entry, batch, (ordinal) => this.#writes.isAwaited(ordinal));
+    if (clocks.outageMs > outageMs) this.#deps.outageSubtracted(entry, clocks.outageMs - outageMs);
     this.#inProgress = { requestCount: requests.length, responses, deliveredCount: 0 };
     if (entry.kind === 'command') this.#bytes += entry.data.length;
     this.#options.tap?.applied(entry);
@@ -219,5 +220,3 @@ export class Applier {
 function digestIntervalOf(clusterTimeMs: number): number {
   return Math.floor(clusterTimeMs / DIGEST_INTERVAL_MS);
 }
-
-const EMPTY_ENVELOPE = { clusterTimeMs: 0, requests: [] } as const;

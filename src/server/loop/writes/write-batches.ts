@@ -6,6 +6,7 @@ import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
+import { type RealTime } from '../../../kv/contract/request.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
@@ -144,16 +145,20 @@ function isExpiryProposal({ origin, encoded }: Proposal): boolean {
   return origin.type === 'own' && isExpiry(encoded.operation);
 }
 
-/** Encodes the data of one entry. */
+/** Encodes the data of each entry. Only the first one can report a pause. */
 export function encodeProposals(
-  proposals: readonly Proposal[],
+  groups: readonly (readonly Proposal[])[],
   clusterTimeMs: number,
-  weights?: PrincipalWeights,
-): Uint8Array {
-  return encodeEnvelope(
-    clusterTimeMs,
-    proposals.map(({ encoded }) => encoded),
-    weights,
+  weights: PrincipalWeights | undefined,
+  realTime: RealTime | undefined,
+): Uint8Array[] {
+  return groups.map((proposals, at) =>
+    encodeEnvelope(
+      clusterTimeMs,
+      proposals.map(({ encoded }) => encoded),
+      weights,
+      at === 0 ? realTime : realTime && { ...realTime, pausedMs: 0 },
+    ),
   );
 }
 

@@ -34,6 +34,7 @@ import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
+import { type RealTimeRecorder } from '../leader/real-time-recorder.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { AppendedWrites } from './appended-writes.ts';
@@ -58,6 +59,7 @@ interface WritePathParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
+  readonly realTime: RealTimeRecorder;
   readonly deps: LoopDeps;
   readonly responses: WriteResponses;
   readonly timers: TimerQueue;
@@ -68,6 +70,7 @@ export class WritePath {
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #clock: ClusterClock;
+  readonly #realTime: RealTimeRecorder;
   readonly #deps: LoopDeps;
   readonly #responses: WriteResponses;
   readonly #options: WritePathOptions;
@@ -102,7 +105,7 @@ export class WritePath {
   /** Writes with a position in the log, until they are applied. */
   readonly appended: AppendedWrites;
 
-  constructor({ raft, view, clock, deps, responses, timers, options }: WritePathParts) {
+  constructor({ raft, view, clock, realTime, deps, responses, timers, options }: WritePathParts) {
     this.#retryTimer = timers.add(() => this.routeWaiting());
     this.#resumeTimer = timers.add(() => this.routeWaiting());
     this.#renewals = new RenewalBatcher({
@@ -114,6 +117,7 @@ export class WritePath {
     this.#raft = raft;
     this.#view = view;
     this.#clock = clock;
+    this.#realTime = realTime;
     this.#deps = deps;
     this.#responses = responses;
     this.#options = options;
@@ -282,8 +286,12 @@ export class WritePath {
     const ref = this.#nextRef++;
     const stamp = this.#clock.stamp(now);
     this.#proposed.set(ref, groups);
-    const payloads = groups.map((group) => batches.encodeProposals(group, stamp, weights));
+    const realTime = this.#realTime.next(now, stamp);
+    const payloads = batches.encodeProposals(groups, stamp, weights, realTime);
+    const { lastIndex } = this.#raft;
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
+    if (realTime !== undefined && this.#raft.lastIndex > lastIndex)
+      this.#realTime.recordAppended(now, stamp, realTime);
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import { FILE_READ_AHEAD_COUNT, readAhead, type SnapshotStore } from '../../../storage/index.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
-import { decodeEnvelope } from '../../../wire/log/envelope.ts';
+import { batchOf } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
@@ -96,7 +96,5 @@ export async function decodeSnapshot(
 
 /** Applies the next entry of a log to a state that serves no requests. */
 export function applyEntry(machine: StateMachine, entry: Entry): void {
-  const { clusterTimeMs, requests } =
-    entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-  machine.apply(entry.index, clusterTimeMs, requests, entry.term);
+  machine.applyBatch(entry, batchOf(entry));
 }

@@ -22,6 +22,7 @@ import {
   isSamePosition,
   type LogPage,
   nextPosition,
+  READABLE_ARCHIVE_VERSIONS,
 } from './log-page.ts';
 
 const LENGTH_BYTES = 4;
@@ -98,8 +99,8 @@ export function containsPosition(
   return isSamePosition({ ...run, index }, position);
 }
 
-export function encodeFooter(summary: LogSummary): Uint8Array {
-  const record = encodeChecksummedJson(summary, ARCHIVE_VERSION);
+export function encodeFooter(summary: LogSummary, version = ARCHIVE_VERSION): Uint8Array {
+  const record = encodeChecksummedJson(summary, version);
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(record.length);
   return Buffer.concat([record, length]);
@@ -138,11 +139,14 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
     next = decodeLogPage(file.subarray(at), name);
   }
   const rest = file.subarray(at);
-  const stored = verifyChecksumHeader(rest.subarray(0, -LENGTH_BYTES), ARCHIVE_VERSION);
+  const stored = verifyChecksumHeader(rest.subarray(0, -LENGTH_BYTES), ...READABLE_ARCHIVE_VERSIONS);
   if (stored.kind === 'unsupported') throw unsupportedFormatError(name, stored.version, ARCHIVE_VERSION);
-  const footer = summary === null ? new Uint8Array(0) : encodeFooter(summary);
-  const beginsFooter = Buffer.compare(footer.subarray(0, rest.length), rest) === 0;
-  const isWhole = summary !== null && beginsFooter && rest.length === footer.length;
+  const footers = READABLE_ARCHIVE_VERSIONS.map((version) =>
+    summary === null ? new Uint8Array(0) : encodeFooter(summary, version),
+  );
+  const footer = footers.find((each) => Buffer.compare(each.subarray(0, rest.length), rest) === 0);
+  const beginsFooter = footer !== undefined;
+  const isWhole = summary !== null && rest.length === footer?.length;
   // An open file may end in the middle of a page or of its footer, because the job is writing it or was
   // killed.
   const isTruncated = beginsFooter || next.type === 'truncated';
@@ -158,6 +162,8 @@ function decodeFooter(end: Uint8Array): LogSummary | null {
   if (bytes > end.length) return null;
   const record = end.subarray(end.length - bytes, end.length - LENGTH_BYTES);
   const summary =
-    verifyChecksumHeader(record, ARCHIVE_VERSION).kind === 'valid' ? parseChecksummedJson(record) : null;
+    verifyChecksumHeader(record, ...READABLE_ARCHIVE_VERSIONS).kind === 'valid'
+      ? parseChecksummedJson(record)
+      : null;
   return v.is(summarySchema, summary) ? summary : null;
 }

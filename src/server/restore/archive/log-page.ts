@@ -20,7 +20,8 @@ import { crc32 } from 'node:zlib';
 import type { Revision } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogPosition, TermId } from '../../../raft/contract/types.ts';
-import { verifyChecksumHeader, writeChecksumHeader } from '../../../storage/contract/checksum-header.ts';
+import { intactVersionOf, writeChecksumHeader } from '../../../storage/contract/checksum-header.ts';
+import { EARLIER_FORMATS, earlierLogOf, nameRules } from '../../../storage/contract/earlier-formats.ts';
 import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 import { getUint53, setUint53 } from '../../../wire/bytes/uint53.ts';
@@ -28,6 +29,10 @@ import { decodeEntries, encodedEntriesBytes, encodeEntriesInto } from '../../../
 
 /** The format of pages, and of the summary of a log file. */
 export const ARCHIVE_VERSION = 7;
+export const READABLE_ARCHIVE_VERSIONS: readonly number[] = [
+  ARCHIVE_VERSION,
+  ...EARLIER_FORMATS.map(({ archive }) => archive),
+];
 const HEADER_BYTES = 66;
 
 /** Identifies a log entry among all clusters and their histories. */
@@ -70,17 +75,20 @@ export function encodeLogPage({ after, entries, currentRevision, receivedAtMs }:
   return bytes;
 }
 
-/** Decodes the page at the start of `bytes`. Its entries are views of `bytes`. Throws FORMAT_UNSUPPORTED. */
+/** Decodes the page at the start of `bytes`. Its entries may be views of `bytes`. Throws FORMAT_UNSUPPORTED. */
 export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPage {
   if (bytes.length < HEADER_BYTES) return { type: 'truncated' };
-  const header = verifyChecksumHeader(bytes.subarray(0, HEADER_BYTES), ARCHIVE_VERSION);
-  if (header.kind === 'unsupported') throw unsupportedFormatError(name, header.version, ARCHIVE_VERSION);
-  if (header.kind === 'corrupt') return { type: 'corrupt' };
+  const version = intactVersionOf(bytes.subarray(0, HEADER_BYTES));
+  if (version === null) return { type: 'corrupt' };
+  if (!READABLE_ARCHIVE_VERSIONS.includes(version))
+    throw unsupportedFormatError(name, version, ARCHIVE_VERSION);
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
   const end = HEADER_BYTES + view.getUint32(58);
   if (bytes.length < end) return { type: 'truncated' };
   const body = bytes.subarray(HEADER_BYTES, end);
-  const entries = crc32(body) === view.getUint32(62) ? decodeEntries(body) : null;
+  const earlierLog = earlierLogOf('archive', version);
+  const stored = crc32(body) === view.getUint32(62) ? decodeEntries(body) : null;
+  const entries = stored?.map((entry) => nameRules(entry, earlierLog)) ?? null;
   const after = {
     clusterId: Buffer.from(bytes.subarray(5, 21)).toString('hex'),
     index: getUint53(view, 21),

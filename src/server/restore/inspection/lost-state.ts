@@ -32,11 +32,12 @@ export interface LostState extends Disposable {
   /** The ID of the original cluster, or `unknown`. */
   readonly clusterId: string;
   readonly revision: Revision;
-  readonly clusterTimeMs: number;
   /** Describes each reason for which the state may be incomplete or wrong. */
   readonly corruption: readonly string[];
   /** False if `sharedRevision` is unknown, or if some of the later revisions were compacted. */
   readonly hasAllChanges: boolean;
+  /** Returns the TTL that a record had left at the end; undefined if it has none. */
+  remainingMsOf(record: LostRecord): number | undefined;
   /** Yields the records in key order. */
   records(): Iterable<LostRecord>;
   /** Returns one of those records by its key, given as a latin1 string. */
@@ -69,7 +70,6 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
     takenRevision: taken?.revision ?? null,
     clusterId: former?.genesis?.clusterId ?? 'unknown',
     revision,
-    clusterTimeMs: machine.clusterTimeMs,
     corruption: [
       ...corruption,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
@@ -80,6 +80,8 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
     hasAllChanges:
       sharedRevision !== null &&
       (sharedRevision >= revision || start < changes.positionOf(sharedRevision + 2)),
+    remainingMsOf: (record) =>
+      record.remainingMs ?? machine.clocks.withRemainingMs(record, machine.clusterTimeMs).remainingMs,
     records: () => recordsOf(machine),
     get: (text) => recordOf(machine, Buffer.from(text, 'latin1')),
     changes: () =>

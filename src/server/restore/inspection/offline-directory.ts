@@ -9,6 +9,7 @@ import path from 'node:path';
 
 import { systemClock } from '../../../base/system-clock.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
+import { type EarlierLog, earlierLogOf } from '../../../storage/contract/earlier-formats.ts';
 import {
   assertNoPendingRestore,
   findClusterEvidence,
@@ -22,6 +23,7 @@ import {
   isDataLoss,
   openDataDirectory,
 } from '../../../storage/index.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
@@ -113,6 +115,16 @@ export async function readIdentity({ files, path: dir }: OfflineDirectory): Prom
     return identity;
   }
   throw new QuorateError('CORRUPT', `${dir} is missing the file ${IDENTITY_FILE}`);
+}
+
+/** Returns which entries of the log are from an earlier format. `identity` is null if that file is lost. */
+export async function readEarlierLog(
+  { files }: OfflineDirectory,
+  identity: IdentityRecord | null,
+): Promise<EarlierLog | undefined> {
+  if (identity !== null) return identity.earlierLog;
+  const file = await files.read(WATERMARK_FILE);
+  return earlierLogOf('directory', (file && decodeWatermarkFile(file).newest?.earlierFormat) ?? null);
 }
 
 /**

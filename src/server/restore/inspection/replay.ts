@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 
 import type { StateMachine } from '../../../kv/index.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
+import { type EarlierLog, nameRules } from '../../../storage/contract/earlier-formats.ts';
 import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import { readState } from '../../../storage/log/log-records.ts';
 import type { StateRecord } from '../../../storage/log/state-record.ts';
@@ -13,7 +14,7 @@ import { walkLog } from '../../../storage/offline/log-walk.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
 import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
-import { readIdentity } from './offline-directory.ts';
+import { readEarlierLog, readIdentity } from './offline-directory.ts';
 import { offlineStateOptions } from './offline-state.ts';
 
 const LOG_END = Number.MAX_SAFE_INTEGER;
@@ -75,6 +76,7 @@ export async function replayDirectory(
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
   const broken = await applyLog(
     engine,
+    await readEarlierLog(directory, identity),
     machine,
     Math.min(through, includeUncommitted ? LOG_END : committedIndex),
   );
@@ -102,12 +104,17 @@ async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | nu
 /**
  * Applies the log entries up to index `to`. Returns the reason if it had to stop before `to`, otherwise null.
  */
-async function applyLog(engine: KeyValueEngine, machine: StateMachine, to: number): Promise<string | null> {
+async function applyLog(
+  engine: KeyValueEngine,
+  earlierLog: EarlierLog | undefined,
+  machine: StateMachine,
+  to: number,
+): Promise<string | null> {
   for await (const piece of walkLog(engine, machine.appliedIndex + 1, to)) {
     if (piece.kind === 'corruption') return `index ${piece.index}: ${piece.what}`;
     const { entry } = piece;
     if (entry.index !== machine.appliedIndex + 1) return `index ${machine.appliedIndex + 1} is missing`;
-    applyEntry(machine, entry);
+    applyEntry(machine, nameRules(entry, earlierLog));
   }
   const isShort = to !== LOG_END && machine.appliedIndex < to;
   return isShort ? `the log ends at index ${machine.appliedIndex}` : null;

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 
 import type { StateMachine } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
+import { type EarlierLog, nameRules } from '../../../storage/contract/earlier-formats.ts';
 import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { chainStart } from '../../../storage/contract/hash-chain.ts';
 import {
@@ -31,7 +32,13 @@ import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
-import { dataLossError, EMPTY_MEMBERSHIP, nullIfDataLoss, readIdentity } from './offline-directory.ts';
+import {
+  dataLossError,
+  EMPTY_MEMBERSHIP,
+  nullIfDataLoss,
+  readEarlierLog,
+  readIdentity,
+} from './offline-directory.ts';
 import { conflictsWithLog } from './replay.ts';
 import { applyNewerStoredRules } from './stored-rules.ts';
 
@@ -186,7 +193,8 @@ async function salvageLog(
 
   // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
   const isSuperseded = await conflictsWithLog(snapshot.last, engine);
-  const prefix = isSuperseded ? snapshot : await applyIntactEntries(engine, snapshot, interrupt);
+  const earlierLog = await readEarlierLog(directory, identity);
+  const prefix = isSuperseded ? snapshot : await applyIntactEntries(engine, earlierLog, snapshot, interrupt);
   const endIndex = isSuperseded
     ? (state?.commitHint ?? 0)
     : Math.max(state?.end.index ?? 0, watermark?.end.index ?? 0);
@@ -200,6 +208,7 @@ async function salvageLog(
 
 async function applyIntactEntries(
   engine: KeyValueEngine,
+  earlierLog: EarlierLog | undefined,
   from: Prefix,
   interrupt: AbortSignal,
 ): Promise<Prefix> {
@@ -209,7 +218,7 @@ async function applyIntactEntries(
     if (item.kind === 'corruption') break;
     const { entry } = item;
     if (entry.index !== last.index + 1 || entry.term < last.term) break;
-    applyEntry(from.machine, entry);
+    applyEntry(from.machine, nameRules(entry, earlierLog));
     last = { index: entry.index, term: entry.term };
     if (entry.kind === 'membership') membership = entry.membership;
   }

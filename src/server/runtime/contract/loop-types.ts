@@ -7,6 +7,7 @@ import type { ApiResponse } from '../../../api/connection.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
+import { type TimeOfDayBounds } from '../../../kv/contract/request.ts';
 import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { DecisionLogger, EffectiveMembership, LogFetch, LogWrite } from '../../../raft/contract/io.ts';
@@ -99,6 +100,8 @@ export interface PeerEffects {
   membersChanged(change: EffectiveMembership): void;
   /** Returns the feature level of the newest committed membership that this node knows. */
   featureLevel(): number;
+  /** Returns the time of day at the monotonic time `now`, by the voters of `membership`; null if it is unknown. */
+  timeOfDay(now: Millis, membership: Membership): TimeOfDayBounds | null;
 }
 
 /** How a runtime acts on its clients. The node creates it, and each layer hands it down unchanged. */
@@ -131,6 +134,8 @@ export interface LoopDeps {
    * entry.
    */
   applied(): void;
+  /** Called when an entry has subtracted `ms` from TTLs and job delays. */
+  outageSubtracted(entry: LogPosition, ms: Millis): void;
   /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
   readonly reportDigest: (at: LogPosition, digest: string) => void;
   /** The audit log. Missing if the node has none. */
@@ -156,6 +161,7 @@ export interface NodeLoopOptions {
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
   readonly maxProposedBytes: number;
   readonly history: HistoryRetention;
+  readonly preserveTtls?: boolean;
   /**
    * The highest cluster time in the stored log and in the restored state. Cluster time is the timestamp, in
    * milliseconds, that the leader writes into each log entry.

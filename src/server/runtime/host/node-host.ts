@@ -28,8 +28,8 @@ export interface NodeHost {
   /** A precise clock, only for measurements. */
   readonly preciseNow?: () => Millis;
   /**
-   * Returns the time of day in milliseconds since 1970. It is used for display, records and the expiry of
-   * credentials, never for timeouts.
+   * Returns the time of day in milliseconds since 1970. It is used for display, records, the expiry of
+   * credentials, the length of outages and `runAt`, never for timeouts.
    */
   readonly wallNow?: () => Millis;
   /**

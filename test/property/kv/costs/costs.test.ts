@@ -130,7 +130,10 @@ function sendInNewSession(machine: StateMachine, name: string, operation: Operat
   const committed = { ...request(operation), principal, session: opened.session, sequence: 1 } as const;
   const { revision, workUs } = machine;
   const responses = inOneStep(machine, name, () =>
-    machine.begin(machine.appliedIndex + 1, NOW_MS, [committed], 1),
+    machine.begin(
+      { index: machine.appliedIndex + 1, term: 1 },
+      { rules: '0.4', clusterTimeMs: NOW_MS, requests: [committed] },
+    ),
   );
   while (machine.isUnfinished) {
     inOneStep(machine, name, () => machine.advance(1_000));

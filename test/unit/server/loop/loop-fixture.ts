@@ -136,6 +136,7 @@ export class LoopFixture {
     const deps: LoopDeps = {
       peers: {
         membersChanged: () => {},
+        timeOfDay: () => null,
         featureLevel: () => this.featureLevel,
         send: (_peer, message) => this.toPeer.push(message),
       },
@@ -147,6 +148,7 @@ export class LoopFixture {
       persist: (batch) => this.writes.push(batch),
       fetch: () => expect.unreachable('everything is in memory'),
       applied: () => {},
+      outageSubtracted: () => {},
       reportDigest: () => {},
       needsSnapshot: () => expect.unreachable('no log is compacted'),
       scheduler: newScheduler({

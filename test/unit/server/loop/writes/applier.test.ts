@@ -30,7 +30,7 @@ test.each([
         missed: vi.fn(),
         missingFromEntry: vi.fn(),
       }),
-      deps: { applied: vi.fn(), reportDigest: vi.fn(), scheduler },
+      deps: { applied: vi.fn(), outageSubtracted: () => {}, reportDigest: vi.fn(), scheduler },
       options: { restored: { index: 1, term: 1 } },
     });
     scheduler.beginTurn(0);

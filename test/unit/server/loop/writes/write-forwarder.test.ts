@@ -27,7 +27,14 @@ class ForwardingFixture {
   constructor(firstBatch = 1) {
     const toPeer: PeerEffects['send'] = (leader, { type }) => void this.#sent.push(`${leader}: ${type}`);
     this.forwarding = new WriteForwarder(
-      { peers: { send: toPeer, membersChanged: () => {}, featureLevel: () => INITIAL_FEATURE_LEVEL } },
+      {
+        peers: {
+          send: toPeer,
+          membersChanged: () => {},
+          timeOfDay: () => null,
+          featureLevel: () => INITIAL_FEATURE_LEVEL,
+        },
+      },
       { machine: createStateMachine(), maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },
       firstBatch,
     );

@@ -85,6 +85,7 @@ export class SingleNode {
       node: {
         peers: {
           membersChanged: () => {},
+          timeOfDay: () => null,
           featureLevel: () => INITIAL_FEATURE_LEVEL,
           send: (peer, message) => this.onPeerMessage(peer, message),
         },

@@ -1,0 +1,112 @@
+/**
+ * Bounds the time of day by the clocks of a majority of the voters, so that wrong clocks on a minority can widen
+ * the bounds but not falsify them. Every node asks its peers when they connect, and then periodically. So a new
+ * leader has the readings of those that voted for it, and waits for nothing.
+ */
+import type { Clock, Millis } from '../../base/clock.ts';
+import type { TimeOfDayBounds } from '../../kv/contract/request.ts';
+import { isPlausibleTimeOfDay } from '../../kv/index.ts';
+import type { Membership } from '../../raft/contract/membership.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
+import { highestQuorumValue, isQuorum } from '../../raft/members/quorum.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
+
+interface VoterClocksParts {
+  readonly self: MemberId;
+  readonly clock: Pick<Clock, 'now'>;
+  /** Returns this node's time of day, rounded down to milliseconds. */
+  readonly wallNow: () => Millis;
+  readonly send: (peer: MemberId, message: PeerMessage) => void;
+}
+
+/** Bounds for a time of day minus this node's monotonic time. */
+interface Reading {
+  readonly minOffsetMs: Millis;
+  readonly maxOffsetMs: Millis;
+  /** The offset of this node's own time of day when it asked. */
+  readonly ownOffsetMs: Millis;
+}
+
+interface ClockRequest {
+  readonly sentAt: Millis;
+  readonly ownOffsetMs: Millis;
+}
+
+export class VoterClocks {
+  readonly #parts: VoterClocksParts;
+  /** The last request to each connected peer. */
+  readonly #requests = new Map<MemberId, ClockRequest>();
+  readonly #readings = new Map<MemberId, Reading>();
+
+  constructor(parts: VoterClocksParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it only for a peer that supports feature level 0.4. */
+  linkUp(peer: MemberId): void {
+    this.#ask(peer);
+  }
+
+  linkDown(peer: MemberId): void {
+    this.#requests.delete(peer);
+  }
+
+  /** Asks all connected peers again, and forgets those that are neither connected nor among `members`. */
+  poll(members: readonly MemberId[]): void {
+    for (const peer of this.#requests.keys()) this.#ask(peer);
+    for (const peer of this.#readings.keys()) {
+      if (!this.#requests.has(peer) && !members.includes(peer)) this.#readings.delete(peer);
+    }
+  }
+
+  #ask(peer: MemberId): void {
+    const sentAt = Math.floor(this.#parts.clock.now());
+    this.#requests.set(peer, { sentAt, ownOffsetMs: this.#ownOffsetMs });
+    this.#parts.send(peer, { type: 'clockRequest', sentAt });
+  }
+
+  get #ownOffsetMs(): Millis {
+    return this.#parts.wallNow() - this.#parts.clock.now();
+  }
+
+  receive(peer: MemberId, message: PeerMessage): void {
+    const { clock, wallNow, send } = this.#parts;
+    if (message.type === 'clockRequest') {
+      send(peer, { type: 'clockResponse', sentAt: message.sentAt, timeOfDayMs: Math.max(0, wallNow()) });
+    }
+    if (message.type !== 'clockResponse') return;
+    const request = this.#requests.get(peer);
+    if (request?.sentAt !== message.sentAt) return;
+    this.#readings.set(peer, {
+      minOffsetMs: message.timeOfDayMs - clock.now(),
+      maxOffsetMs: message.timeOfDayMs + 1 - request.sentAt,
+      ownOffsetMs: request.ownOffsetMs,
+    });
+  }
+
+  /** Returns the bounds at the monotonic time `now`; null unless a majority has a plausible time. */
+  boundsAt(now: Millis, membership: Membership): TimeOfDayBounds | null {
+    const { self } = this.#parts;
+    const ownOffsetMs = this.#ownOffsetMs;
+    const own = { minOffsetMs: ownOffsetMs, maxOffsetMs: ownOffsetMs + 1, ownOffsetMs };
+    const plausibleReadingOf = (id: MemberId): Reading | undefined => {
+      const reading = id === self ? own : this.#readings.get(id);
+      return reading !== undefined && isPlausibleTimeOfDay(now + reading.minOffsetMs) ? reading : undefined;
+    };
+    // An old reading drifts with this node's clock. It counts only while the others are too few, so that the
+    // last entries before a quorum loss have bounds.
+    const isFresh = (id: MemberId): boolean => id === self || this.#requests.has(id);
+    const hasFreshQuorum = isQuorum(membership, (id) => isFresh(id) && plausibleReadingOf(id) !== undefined);
+    const readingOf = (id: MemberId): Reading | undefined =>
+      isFresh(id) || !hasFreshQuorum ? plausibleReadingOf(id) : undefined;
+    const minOffsetMs = highestQuorumValue(membership, (id) => readingOf(id)?.minOffsetMs ?? -Infinity);
+    if (!Number.isFinite(minOffsetMs)) return null;
+    const maxOffsetMs = -highestQuorumValue(membership, (id) => {
+      const reading = readingOf(id);
+      if (reading === undefined) return -Infinity;
+      // The monotonic clock stops while a host sleeps, which shows as a jump of its own time of day.
+      return -(reading.maxOffsetMs + Math.max(0, ownOffsetMs - reading.ownOffsetMs));
+    });
+    return { earliestMs: Math.floor(now + minOffsetMs), latestMs: Math.ceil(now + maxOffsetMs) };
+  }
+}
