@@ -36,7 +36,7 @@ const loadSchema = fields({
   reads: list(v.number()),
   writes: list(v.number()),
   /** The number of requests that failed with one of `SERVICE_ERROR_CODES`. */
-  errors: v.optional(v.number(), 0),
+  errors: v.number(),
 });
 
 /** Times are relative to the start of the node, because the wall clock may be wrong. */

@@ -101,7 +101,6 @@ const durationsSchema = fields({
   /** The longest duration; 0 if there are no samples. */
   slowestMs: v.number(),
 });
-const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };
 
 /** A problem that would prevent the node from restarting, or make it restart without its data. */
 export const startProblemSchema = fields({
@@ -123,7 +122,7 @@ export const statusSchema = fields({
   /** The version of Node.js, such as `26.1.0`; null on a simulated host. */
   nodejs: v.nullable(v.string()),
   /** The features that depend on Node.js internals and failed their self-test at startup. */
-  brokenHooks: v.optional(strings, []),
+  brokenHooks: strings,
   /**
    * The cluster's feature level, which is the oldest Quorate version that can run in the cluster; null until
    * this node is a member.
@@ -277,18 +276,18 @@ export const statusSchema = fields({
   /**
    * Free space in 24 hours, extrapolated from the last six; may be negative. null during the first six hours.
    */
-  projectedFreeBytes: v.nullish(v.number(), null),
+  projectedFreeBytes: v.nullable(v.number()),
   /** The `diskReserveBytes` setting: the threshold for reporting low disk space. 0 disables the check. */
-  reserveBytes: v.optional(v.number(), 0),
+  reserveBytes: v.number(),
   /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
   /**
    * True while log writes are much slower here than on a quorum. Leadership and SDK watches then avoid this
    * node.
    */
-  isDiskDegraded: v.optional(v.boolean(), false),
+  isDiskDegraded: v.boolean(),
   /** The resident set size of the process; null if it is unknown. */
-  residentBytes: v.nullish(v.number(), null),
+  residentBytes: v.nullable(v.number()),
   /** JavaScript heap usage; null if the heap is not monitored. */
   heap: v.nullable(
     fields({
@@ -297,7 +296,8 @@ export const statusSchema = fields({
       /** The usable heap size, derived from V8's heap limit and the available memory. */
       limitBytes: v.number(),
       /** Which of the two sets `limitBytes`. */
-      limitedBy: v.picklist(['memory', 'v8']),
+      // Nodes of directory formats 8 and 9 do not report it.
+      limitedBy: v.optional(v.picklist(['memory', 'v8']), 'memory'),
     }),
   ),
   /** The members that are known to be under memory pressure, including this node. */
@@ -313,7 +313,7 @@ export const statusSchema = fields({
    */
   values: valuesSchema,
   /** The usage of the session, lease and fence tables; null until the node has loaded its state. */
-  tables: v.nullish(tablesSchema, null),
+  tables: v.nullable(tablesSchema),
   /** The number of requests in progress. */
   openRequests: v.number(),
   /** The number of client connections. */
@@ -329,6 +329,7 @@ export const statusSchema = fields({
    * The node IDs of the voters in the latest membership, which may not be committed. During a change, these
    * are the new voters. Null until the node has loaded its log.
    */
+  // Nodes of directory format 8 do not report it.
   latestVoters: v.nullish(strings, null),
   /** The IDs of the nodes that were added with `quorate member add` and have not joined yet. */
   invited: strings,
@@ -364,15 +365,12 @@ export const statusSchema = fields({
     }),
   ),
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
-  recent: v.optional(
-    fields({
-      /** The duration of log writes, from passing a batch to the log store until it is durable. */
-      syncs: durationsSchema,
-      /** How late the event loop ran its timers. */
-      timerDelays: durationsSchema,
-    }),
-    { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
-  ),
+  recent: fields({
+    /** The duration of log writes, from passing a batch to the log store until it is durable. */
+    syncs: durationsSchema,
+    /** How late the event loop ran its timers. */
+    timerDelays: durationsSchema,
+  }),
   /** The event loop utilization over the last 5 to 10 seconds, from 0 to 1; null if it is unknown. */
   utilization: v.nullable(v.number()),
   /** The last five leader changes, newest first. The first leader after startup counts as a change. */
@@ -392,32 +390,29 @@ export const statusSchema = fields({
     }),
   ),
   /** The incidents of the last 15 minutes (24 hours for `wipe`), grouped by kind and peer. */
-  incidents: v.optional(list(incidentsSchema), []),
+  incidents: list(incidentsSchema),
   /**
    * The problems that would affect a restart: a cached result of `GET /v1/next-start`. Absent if the node
    * cannot run that check.
    */
   startProblems: v.exactOptional(list(startProblemSchema)),
   /** The certificates and access tokens that clients have used recently and that expire soon; at most 20. */
-  expiringCredentials: v.optional(
-    list(
-      fields({
-        /** The type of credential. */
-        kind: oneOf('certificate', 'token'),
-        /** The name of the user that the credential authenticates. */
-        user: v.string(),
-        /** The IP address of a client that used the credential. */
-        address: v.string(),
-        /** The time until the credential expires; 0 if it has expired. */
-        validMs: v.number(),
-      }),
-    ),
-    [],
+  expiringCredentials: list(
+    fields({
+      /** The type of credential. */
+      kind: oneOf('certificate', 'token'),
+      /** The name of the user that the credential authenticates. */
+      user: v.string(),
+      /** The IP address of a client that used the credential. */
+      address: v.string(),
+      /** The time until the credential expires; 0 if it has expired. */
+      validMs: v.number(),
+    }),
   ),
   /** The time since the last drill; null if there was none. */
-  drillMsAgo: v.nullish(v.number(), null),
+  drillMsAgo: v.nullable(v.number()),
   /** The settings that should be the same on all nodes, by name. */
-  settings: v.optional(v.record(v.string(), v.string()), {}),
+  settings: v.record(v.string(), v.string()),
   /** The settings that differ between this node and another one, by name. */
   settingMismatches: strings,
   /**
@@ -481,7 +476,7 @@ export const statusSchema = fields({
   /** The time since the node started. */
   uptimeMs: v.number(),
   /** The time since a client last saved a backup from any node; null if none ever has. */
-  backupMsAgo: v.nullish(v.number(), null),
+  backupMsAgo: v.nullable(v.number()),
   /** The interval between scheduled backups; null if no schedule is known. */
   backupIntervalMs: v.nullable(v.number()),
   /** The error code that a backup job recently reported for an unusable directory; null if there is none. */
@@ -492,14 +487,13 @@ export const statusSchema = fields({
    */
   archiveMsAgo: v.nullable(v.number()),
   /** The system clock of the node's host; null if it is unavailable. */
-  wallClock: v.nullish(
+  wallClock: v.nullable(
     fields({
       /** The current time in milliseconds since the Unix epoch. */
       nowMs: v.number(),
       /** The net adjustment of the clock since the node started; negative if the clock was set back. */
       adjustedByMs: v.number(),
     }),
-    null,
   ),
 });
 

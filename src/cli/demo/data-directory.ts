@@ -25,6 +25,7 @@ export interface DemoDirectory {
 const MARKER_FILE = 'demo.json';
 const markerSchema = v.object({
   nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
+  // The demos of directory formats 1, 4 and 5 lack these fields. Their nodes say how to migrate the data.
   hasSites: v.optional(v.boolean(), false),
   isBootstrapped: v.optional(v.boolean(), true),
 });

@@ -20,7 +20,7 @@ function toContenderRow(
   remainingMs?: number,
 ): OutputRow {
   const left = remainingMs === undefined ? '' : `${remainingMs} ms`;
-  // Browsers and older clients store no label.
+  // Browsers store no label by default.
   const cells = [state, toPrintableText(label) || '-', String(token), String(lease), left];
   return { json: { state, label, token, lease: String(lease), remainingMs }, raw: cells.join('\t'), cells };
 }

@@ -576,8 +576,8 @@ test('an old Node.js is only a note, so it does not change the exit code', () =>
 });
 
 test('missing information from an older node causes no finding', () => {
-  const unknown = ['recent', 'tables', 'settings', 'reserveBytes', 'backupMsAgo', 'wallClock'];
-  expect(causesIn(all(Object.fromEntries(unknown.map((name) => [name, undefined]))))).toEqual([]);
+  const format8 = { latestVoters: undefined, heap: { liveBytes: 1, limitBytes: 100 } };
+  expect(causesIn(all(format8))).toEqual([]);
 });
 
 function remedyFor(principal: string): string | undefined {
