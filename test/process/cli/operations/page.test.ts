@@ -39,7 +39,9 @@ const TEN_LINES = 'Try it in ten lines';
 const RESTORE_PREVIOUS = 'Restore the previous version';
 /** test/deploy/systemd-upgrade.test.ts runs these. */
 const AFTER_UPGRADE = [RESTORE_PREVIOUS, 'Remove an old version'];
-const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS', ...AFTER_UPGRADE]);
+/** These need old builds. test/process/upgrade/other-formats.test.ts runs them with a recorded scan. */
+const OLD_FORMATS = 'Formats 1, 4 and 5';
+const TESTED_SEPARATELY = new Set([TEN_LINES, 'Enable TLS', OLD_FORMATS, ...AFTER_UPGRADE]);
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
 const UNTIL_HEALTHY = 'until quorate status --check; do sleep 1; done';
