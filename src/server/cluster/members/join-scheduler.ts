@@ -225,10 +225,8 @@ export class JoinScheduler {
     if (code === 'MEMBER_REPLACED') return this.#effects.replaced(reason);
     if (code === 'MEMBER_RUNNING') return this.#onDuplicateReported(reason);
     // This version of Quorate does not support the cluster's feature level (format and protocol version), so
-    // stop. Nodes before 0.3 say that with PROTOCOL_MISMATCH.
-    if (code === 'FORMAT_UNSUPPORTED' || code === 'PROTOCOL_MISMATCH') {
-      return this.#effects.failed(new QuorateError('FORMAT_UNSUPPORTED', reason));
-    }
+    // stop.
+    if (code === 'FORMAT_UNSUPPORTED') return this.#effects.failed(new QuorateError(code, reason));
     if (code === 'NO_QUORUM' || code === 'NOT_BOOTSTRAPPED') this.#rejections.delete(peer);
     else this.#recordRejection(peer, reason);
   }
