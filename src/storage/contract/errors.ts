@@ -11,6 +11,7 @@ import {
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';
+import { exportStepsFor, type StoredData } from './export-only-formats.ts';
 
 /**
  * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a
@@ -27,11 +28,19 @@ export function dataLossError(message: string): QuorateError {
   return errorWithHint('REPAIRING', `${message}: this node may have lost acknowledged data`, DATA_LOSS_HINT);
 }
 
-export function unsupportedFormatError(what: string, version: number, known: number): QuorateError {
+/** `versionOf` is given if `version` identifies the format of a whole directory, backup or archive. */
+export function unsupportedFormatError(
+  what: string,
+  version: number,
+  known: number,
+  versionOf?: StoredData,
+): QuorateError {
+  const steps = versionOf === undefined ? null : exportStepsFor(versionOf, version);
   return errorWithHint(
     'FORMAT_UNSUPPORTED',
     `${what} has format ${version}; this version of Quorate reads format ${known}`,
-    `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
+    steps ??
+      `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
   );
 }
 

@@ -41,7 +41,9 @@ export async function assertKnownFormats(
       throw error;
     });
     const other = file === null ? null : otherVersionOf(name, file, version);
-    if (other !== null) throw unsupportedFormatError(`${path}/${name}`, other, version);
+    if (other === null) continue;
+    const versionOf = name === IDENTITY_FILE ? 'directory' : undefined;
+    throw unsupportedFormatError(`${path}/${name}`, other, version, versionOf);
   }
 }
 

@@ -238,7 +238,7 @@ export function encodeIdentity({
 export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord {
   const version = intactVersionOf(record);
   if (version !== null && !READABLE_DIRECTORY_VERSIONS.includes(version)) {
-    throw unsupportedFormatError(path, version, DIRECTORY_VERSION);
+    throw unsupportedFormatError(path, version, DIRECTORY_VERSION, 'directory');
   }
   const stored = version === null ? null : parseChecksummedJson(record);
   const identity: unknown = { ...DEFAULTS, ...stored };

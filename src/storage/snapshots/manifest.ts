@@ -82,7 +82,9 @@ export function decodeManifest(
   name = 'a snapshot',
 ): SnapshotManifest | null {
   const state = verifyChecksumHeader(record, SNAPSHOT_VERSION);
-  if (state.kind === 'unsupported') throw unsupportedFormatError(name, state.version, SNAPSHOT_VERSION);
+  if (state.kind === 'unsupported') {
+    throw unsupportedFormatError(name, state.version, SNAPSHOT_VERSION, 'backup');
+  }
   const manifest = state.kind === 'valid' ? parseChecksummedJson(record) : null;
   return isManifest(manifest, chunkBytes) ? manifest : null;
 }

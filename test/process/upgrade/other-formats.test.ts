@@ -1,4 +1,4 @@
-import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
@@ -6,10 +6,12 @@ import { writeChecksumHeader } from '../../../src/storage/contract/checksum-head
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { fingerprint } from '../../property/storage/corrupt-files.ts';
 import { startCluster } from '../../support/cluster.ts';
+import { run } from '../../support/engine/command.ts';
 import { freePorts } from '../../support/harness/free-ports.ts';
 import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { quorate, RunningCommand } from '../cli/cli-process.ts';
+import { MAIN, quorate, RunningCommand } from '../cli/cli-process.ts';
+import { codeBelow } from '../cli/operations/page.ts';
 
 const SUPPORTED = recordedVersions().at(-1) ?? '';
 const OLDER = (await readdir(path.join(RECORDINGS, 'unsupported'))).map((name) => `unsupported/${name}`);
@@ -104,6 +106,85 @@ test.each(['0.2-last', '0.3-early', '0.3-old-names'])(
     await expectRejection(archive, [...(await restorersOf(archive)), jobIn(archive)]);
   },
 );
+
+/** Returns the hint with which each command fails. */
+async function hintsOf(commands: readonly Command[]): Promise<string[]> {
+  const hints: string[] = [];
+  for (const args of commands) {
+    const { err } = await quorate(args);
+    // A node reports its error as the last line of its JSON log.
+    const lastLine = err.trimEnd().split('\n').at(-1) ?? '';
+    hints.push(args[0] === 'start' ? JSON.parse(lastLine).hint : lastLine.replace(/^hint: /u, ''));
+  }
+  return hints;
+}
+
+const STEPS = codeBelow(['docs/operate/upgrades.md'], 'Formats 1, 4 and 5', 'sh').map((code) => code.trim());
+const [, , EXPORT = '', SCAN = '', IMPORT = ''] = STEPS;
+const THEN_IMPORT = `then run ${IMPORT} on a new cluster. Nothing was changed. See docs/operate/upgrades.md#formats-1-4-and-5`;
+const OLD_COMMAND = 'node "$old"';
+
+test.each([
+  ['0.1', '8a34df27', SCAN],
+  ['0.2-early', '1fc98a68', EXPORT],
+  ['0.3-early', '1492aa2a', EXPORT],
+])(
+  'the error for a directory of %s names commit %s and the steps of the guide',
+  async (name, commit, step) => {
+    const data = await unpacked(`unsupported/${name}`, 'data');
+    const commands = [await startOn(data), ...(await offlineReadersOf(data))];
+    const hint = `Start the nodes with commit ${commit}, and run its ${step.replace(OLD_COMMAND, 'quorate')}; ${THEN_IMPORT}`;
+    expect(await hintsOf(commands)).toEqual(commands.map(() => hint));
+  },
+);
+
+function restoreHint(commits: string): string {
+  return `Restore it with commit ${commits}, and export the keys to keys.jsonl; ${THEN_IMPORT}`;
+}
+
+test.each([
+  ['0.1', '8a34df27 or 1fc98a68'],
+  ['0.2-early', '8a34df27 or 1fc98a68'],
+  ['0.3-early', '1492aa2a'],
+])('the error for a backup of %s names commit %s', async (name, commits) => {
+  const backup = path.join(RECORDINGS, 'unsupported', name, 'backup.snapshot');
+  expect(await hintsOf(await restorersOf(backup))).toEqual([restoreHint(commits), restoreHint(commits)]);
+});
+
+test.each([
+  ['0.2-last', '1fc98a68'],
+  ['0.3-early', '1492aa2a'],
+])('the error for the log files of %s names commit %s', LONG, async (name, commit) => {
+  const archive = await unpacked(`unsupported/${name}`, 'archive');
+  for (const file of await readdir(archive)) {
+    if (file.endsWith('.snapshot')) await rm(path.join(archive, file));
+  }
+  expect(await hintsOf([['snapshot', 'verify', archive]])).toEqual([restoreHint(commit)]);
+});
+
+test('the error names no commit for another old format, or from a file that several formats share', async () => {
+  const format6 = await unpacked('unsupported/0.3-old-names', 'data');
+  // The watermark file of directory format 5 has version 1.
+  const format5 = await unpacked('unsupported/0.3-early', 'data');
+  await rm(path.join(format5, IDENTITY_FILE));
+  const hint = 'Use the older version of Quorate that wrote it; nothing was changed.';
+  expect(await hintsOf([await startOn(format6), await startOn(format5)])).toEqual([hint, hint]);
+});
+
+test('the steps of the guide import the keys without a lease from a scan of format 1', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const cwd = await temporaryDirectory();
+  await copyFile(path.join(RECORDINGS, 'unsupported/0.1/all.jsonl'), path.join(cwd, 'recorded'));
+  const scan = SCAN.replace(`${OLD_COMMAND} scan -o json`, 'cat recorded');
+  const script = `quorate() { "$NODE" "$MAIN" "$@"; }; ${scan} && ${IMPORT}`;
+  const env = { NODE: process.execPath, MAIN, QUORATE_ENDPOINTS: cluster.endpoints };
+  await run('sh', ['-c', script], { cwd, env });
+
+  const db = await cluster.connect();
+  expect(await db.count({ prefix: '' })).toBe(2);
+  expect((await db.get('color'))?.text()).toBe('blue');
+  expect((await db.get(Uint8Array.of(0, 255)))?.value.toHex()).toBe('ff000a');
+});
 
 test.each([
   ['.identity', undefined],

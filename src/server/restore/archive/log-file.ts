@@ -140,7 +140,9 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
   }
   const rest = file.subarray(at);
   const stored = verifyChecksumHeader(rest.subarray(0, -LENGTH_BYTES), ...READABLE_ARCHIVE_VERSIONS);
-  if (stored.kind === 'unsupported') throw unsupportedFormatError(name, stored.version, ARCHIVE_VERSION);
+  if (stored.kind === 'unsupported') {
+    throw unsupportedFormatError(name, stored.version, ARCHIVE_VERSION, 'archive');
+  }
   const footers = READABLE_ARCHIVE_VERSIONS.map((version) =>
     summary === null ? new Uint8Array(0) : encodeFooter(summary, version),
   );

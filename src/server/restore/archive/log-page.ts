@@ -80,8 +80,9 @@ export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPa
   if (bytes.length < HEADER_BYTES) return { type: 'truncated' };
   const version = intactVersionOf(bytes.subarray(0, HEADER_BYTES));
   if (version === null) return { type: 'corrupt' };
-  if (!READABLE_ARCHIVE_VERSIONS.includes(version))
-    throw unsupportedFormatError(name, version, ARCHIVE_VERSION);
+  if (!READABLE_ARCHIVE_VERSIONS.includes(version)) {
+    throw unsupportedFormatError(name, version, ARCHIVE_VERSION, 'archive');
+  }
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
   const end = HEADER_BYTES + view.getUint32(58);
   if (bytes.length < end) return { type: 'truncated' };
