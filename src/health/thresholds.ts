@@ -157,7 +157,7 @@ const THRESHOLDS = {
     what: 'clock skew',
     value: 5_000,
     unit: 'ms',
-    why: 'Clocks with NTP agree within milliseconds. Only logs and certificates depend on the system clock; data does not.',
+    why: 'Clocks with NTP agree within milliseconds. Logs and certificates depend on each clock, and runAt and the length of outages on a majority of them.',
   },
   certificateMs: {
     what: 'certificate expiry',

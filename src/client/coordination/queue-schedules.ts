@@ -109,7 +109,7 @@ export class QueueSchedules {
     }
   }
 
-  /** Gives a schedule its pending job if it has none, or replaces one that an outage has postponed. */
+  /** Gives a schedule its pending job if it has none, or replaces one that failovers or an outage have postponed. */
   async repair(name: string): Promise<void> {
     try {
       await this.#update(name, IN_BACKGROUND, async (stored) => {
@@ -264,7 +264,7 @@ function needsRepair({ pending }: StoredSchedule): boolean {
  * Returns the latest occurrence whose job may have started; 0 if there was none recently.
  *
  * If the newest job is no longer pending, it has either started or been removed. No local clock can tell
- * which, but the TTL of `lastRun` runs in cluster time, like the job's delay: while more than
+ * which, but the TTL of `lastRun` runs on the same clock as the job's delay: while more than
  * `MAX_CLOCK_SKEW_MS` of it remains, the job cannot have started.
  */
 function lastRunMsOf(stored: StoredSchedule | undefined, lastRun: Entry | undefined): number {

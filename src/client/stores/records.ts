@@ -4,7 +4,7 @@
  *   ["",1798830000000]      the generation and the expiry time, and also the name if the key is a hash
  *   {"value":4}
  *
- * A key's TTL stops during an outage, so it only frees the space. The expiry time decides whether a record
+ * A key can outlast its TTL, so it only frees the space. The expiry time decides whether a record
  * still exists.
  */
 import type { Entry } from '../arguments/entry.ts';

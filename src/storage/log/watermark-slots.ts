@@ -75,9 +75,11 @@ export function decodeWatermarkFile(file: Uint8Array): WatermarkSlots {
     const isReadable = version === WATERMARK_VERSION || earlierFormat !== undefined;
     if (!isReadable) unsupported = version ?? unsupported;
     const watermark = isReadable ? decodeSlot(slot, number) : null;
-    if (watermark === null) unreadable += 1;
-    else if (newest === null || watermark.sequence > newest.sequence)
+    if (watermark === null) {
+      unreadable += 1;
+    } else if (newest === null || watermark.sequence > newest.sequence) {
       newest = { ...watermark, earlierFormat };
+    }
   }
   return { newest, unreadable, unsupported };
 }

@@ -43,6 +43,7 @@ test('a node with only the required settings has the documented defaults', () =>
     id: 'n1',
     dataDir: './n1',
     standalone: false,
+    preserveTtls: false,
     zone: null,
     clusterName: 'test',
     peers: [

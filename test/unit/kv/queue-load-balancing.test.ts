@@ -61,9 +61,11 @@ class Fleet {
   }
 
   finishAll(): void {
-    for (const worker of this.workers) {
-      if (worker.jobs.length > 0) this.#ask(worker, worker.jobs.splice(0));
-    }
+    for (const worker of this.workers) this.finish(worker);
+  }
+
+  finish(worker: Worker): void {
+    if (worker.jobs.length > 0) this.#ask(worker, worker.jobs.splice(0));
   }
 
   #ask(worker: Worker, finished: readonly string[] = []): void {
@@ -113,17 +115,31 @@ test('the jobs of a worker that has died are spread over the others', () => {
   expect(fleet.loads.slice(1)).toEqual([4, 4, 4]);
 });
 
-test('new workers get the next jobs until they are as busy as the old one', () => {
-  const fleet = new Fleet([20]);
-  fleet.pushOneByOne(9);
-  for (const slots of repeat(3, 20)) fleet.add(slots);
-  fleet.pushOneByOne(6);
-  expect(fleet.loads).toEqual([9, 2, 2, 2]);
-  fleet.run(...repeat(13, push()));
-  expect(fleet.loads).toEqual([10, 6, 6, 6]);
+test.each([1, 4, 12])('a worker that is done at once gets only its turn of bursts of %i jobs', (burst) => {
+  const fleet = new Fleet(repeat(4, 20));
+  const quick = fleet.workers[0] ?? expect.unreachable();
+  let quickJobs = 0;
+  for (let pushed = 0; pushed < 48; pushed += burst) {
+    fleet.run(...repeat(burst, push()));
+    quickJobs += quick.jobs.length;
+    fleet.finish(quick);
+  }
+  expect([quickJobs, ...fleet.loads.slice(1)]).toEqual([12, 12, 12, 12]);
 });
 
-test('equally busy workers take turns', () => {
+test('a worker that returns with an outcome leaves the job for which another was woken, but not a backlog', () => {
+  const fleet = new Fleet([8, 8]);
+  const [quick = expect.unreachable(), slow = expect.unreachable()] = fleet.workers;
+  fleet.pushOneByOne(1);
+  slow.isDead = true;
+  fleet.pushOneByOne(1);
+  fleet.finish(quick);
+  expect([fleet.loads, fleet.waitingJobs]).toEqual([[0, 0], 1]);
+  fleet.run(...repeat(5, push()));
+  expect([fleet.loads, fleet.waitingJobs]).toEqual([[3, 0], 3]);
+});
+
+test('workers take turns', () => {
   const fleet = new Fleet(repeat(3, 10));
   const turns = repeat(6, null).map(() => {
     fleet.pushOneByOne(1);
@@ -152,18 +168,15 @@ test.each([
 });
 
 // Guarantees: QUEUE-5
-test.each([1, 5, 12, 100])(
-  '%i jobs wait for one timeout if the least busy half of the workers is dead',
-  (count) => {
-    const fleet = new Fleet(repeat(10, 20));
-    fleet.pushOneByOne(30);
-    for (const slots of repeat(10, 20)) fleet.add(slots);
-    for (const worker of fleet.workers.slice(10)) worker.isDead = true;
-    fleet.run(...repeat(count, push()));
-    fleet.pass(WAKE_TIMEOUT_MS);
-    expect(fleet.waitingJobs).toBe(0);
-  },
-);
+test.each([1, 5, 12, 100])('%i jobs wait for one timeout if half of the workers is dead', (count) => {
+  const fleet = new Fleet(repeat(10, 20));
+  fleet.pushOneByOne(30);
+  for (const slots of repeat(10, 20)) fleet.add(slots);
+  for (const worker of fleet.workers.slice(10)) worker.isDead = true;
+  fleet.run(...repeat(count, push()));
+  fleet.pass(WAKE_TIMEOUT_MS);
+  expect(fleet.waitingJobs).toBe(0);
+});
 
 function workUsOfPush(idleWorkers: number): number {
   const { store } = new Fleet(repeat(idleWorkers, 2));

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
-import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
+import { IDENTITY_FILE, READABLE_DIRECTORY_VERSIONS } from '../../../src/storage/directory/identity.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
@@ -152,7 +152,7 @@ describe('a data directory is rejected without any change', () => {
   it('if this version does not know its format', async () => {
     const dir = await madeDirectory();
     const identity = await readFile(path.join(dir, IDENTITY_FILE));
-    writeChecksumHeader(identity, DIRECTORY_VERSION + 1);
+    writeChecksumHeader(identity, Math.max(...READABLE_DIRECTORY_VERSIONS) + 1);
     await writeFile(path.join(dir, IDENTITY_FILE), identity);
     const before = await fingerprint(dir);
     expect(await rejection(openDirectory(dir))).toBe('FORMAT_UNSUPPORTED');

@@ -35,7 +35,7 @@ describe('an envelope', () => {
   it('without requests consists only of its header, which contains the cluster time', () => {
     const empty = encodeEnvelope(7, []);
     expect(empty.length).toBe(18);
-    expect(decodeEnvelope(empty)).toEqual({ clusterTimeMs: 7, requests: [] });
+    expect(decodeEnvelope(empty)).toEqual({ rules: '0.3', clusterTimeMs: 7, requests: [] });
   });
 
   it('contains an operation exactly as its client encoded it', () => {

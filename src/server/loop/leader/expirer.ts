@@ -147,8 +147,9 @@ export class Expirer {
     const timeMs = clock.stamp(now);
     if (isCheckDue) this.#checkedTimeMs = timeMs;
     for (const task of this.#tasks) {
-      if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle))
+      if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle)) {
         task.run(timeMs, term, now, propose);
+      }
     }
     // Leases must not age while the process is paused, but the loop detects a pause only by waking
     // up late (pause-detector.ts). Heartbeats wake a leader with peers often enough; one without needs this

@@ -290,8 +290,9 @@ export class WritePath {
     const payloads = batches.encodeProposals(groups, stamp, weights, realTime);
     const { lastIndex } = this.#raft;
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
-    if (realTime !== undefined && this.#raft.lastIndex > lastIndex)
+    if (realTime !== undefined && this.#raft.lastIndex > lastIndex) {
       this.#realTime.recordAppended(now, stamp, realTime);
+    }
   }
 
   /**

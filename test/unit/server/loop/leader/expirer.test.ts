@@ -237,14 +237,28 @@ describe('a key with a time to live on a leader', () => {
     expect([node.has('k'), node.has('later'), node.took('keyExpire')]).toEqual([false, true, 1]);
   });
 
-  it('is extended by the time during which its leader was paused', () => {
+  // Guarantees: TTL-7
+  it.each([
+    ['is not extended', 4, 55_000],
+    ['is extended at feature level 0.3', 3, 60_000],
+  ])('%s by the time during which its leader was paused', (_, featureLevel, leftMs) => {
     const node = new Node();
-    node.ask(expiringPut('k', 60_000));
+    node.fixture.featureLevel = featureLevel;
+    node.ask(expiringPut('k', 60_100));
     node.pass(100);
     node.pause(5_000);
-    node.pass(59_800);
+    node.pass(leftMs - 100);
     expect(node.has('k')).toBe(true);
     node.pass(200);
+    expect(node.has('k')).toBe(false);
+  });
+
+  it('is deleted right after a pause that has outlasted it', () => {
+    const node = new Node();
+    node.ask(expiringPut('k', 4_000));
+    node.pass(100);
+    node.pause(5_000);
+    node.pass(3 * EXPIRY_CHECK_INTERVAL_MS);
     expect(node.has('k')).toBe(false);
   });
 
