@@ -4,6 +4,7 @@ import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearImmediate, setImmediate } from 'node:timers';
+import { runInNewContext } from 'node:vm';
 
 import { systemClock } from '../../base/system-clock.ts';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
@@ -54,7 +55,8 @@ function createRandomBytePool(): (count: number) => Uint8Array {
 export const systemHost: NodeHost = {
   clock: machineClock,
   preciseNow: () => performance.now(),
-  wallNow: () => Date.now(),
+  // The test of an application that embeds a node may have faked the global `Date`, but not that of a new context.
+  wallNow: runInNewContext('Date.now'),
   nodejs: process.versions.node,
   residentBytes,
   busyMs: () => performance.eventLoopUtilization().active,

@@ -29,6 +29,7 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     historyRetentionMs: history.retentionMs === Infinity ? 'unset' : history.retentionMs,
     historyRetentionRevisions: history.retainedRevisions,
     historyRetentionBytes: history.softLimit === undefined ? retainedBytes : 'unset',
+    ...(settings.preserveTtls && { preserveTtls: true }),
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
     ...(auditReads.length === 0 ? {} : { auditReads: auditReads.join(' ').slice(0, MAX_SHOWN_LENGTH) }),

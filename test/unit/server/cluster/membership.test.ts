@@ -199,6 +199,20 @@ describe('the feature level of the cluster', () => {
   ])('is not raised because of %s', (_what, next) => {
     expect(next).toBeNull();
   });
+
+  test.each([
+    ['does not wait in a new cluster', [4], 4],
+    ['waits in a new cluster that has had an older node', [3, 4], undefined],
+  ])('%s', (_what, levelsOfPeer, level) => {
+    const supported = new SupportedFeatureLevels(new ManualClock(), 4, { isNewCluster: true });
+    for (const each of levelsOfPeer) supported.linkUp(idOf('n2'), each);
+    expect(planFeatureLevelUpgrade(situation({ voters: 'n1 n2' }), supported)?.level).toBe(level);
+  });
+
+  test('is raised without a missing member if that cannot run an older version', () => {
+    const supported = new SupportedFeatureLevels(new ManualClock(), 5);
+    expect(planFeatureLevelUpgrade(situation({}), supported, 4)).toMatchObject({ level: 4 });
+  });
 });
 
 const register = (...peerUrls: string[]): MemberChange => ({
