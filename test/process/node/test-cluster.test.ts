@@ -45,7 +45,7 @@ test('one node serves under fake timers, and keeps its port and its data through
   await cluster.heal();
   expect((await db.get('a'))?.text()).toBe('1');
   // The fake clock never reaches this time.
-  await db.queue('q').push('x', { runAt: Date.now() + 1 });
+  await db.queue('q').push('x', { runAt: Date.now() + 100 });
   await (await db.queue('q').take({ timeoutMs: 5_000 })).done();
 });
 
