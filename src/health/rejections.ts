@@ -1,6 +1,6 @@
 /**
  * Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, for
- * their use of TLS, or as a copy.
+ * their version, for their use of TLS, or as a copy.
  */
 
 import { isConnectedTo } from '../admin/status.ts';
@@ -11,10 +11,23 @@ import { renewalHint } from './suggested-commands.ts';
 
 /** Returns a finding for each node that must change before the others accept it. */
 export function checkRejectedNodes(facts: HealthCheckInput): readonly Finding[] {
-  return facts.report.nodes.flatMap(
+  const rejected = facts.report.nodes.flatMap(
     (node) =>
       checkTlsMismatch(facts, node) ?? checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
   );
+  return [...checkTooOld(facts), ...rejected];
+}
+
+/** Finds a rolling upgrade from directory format 8 or 9, whose first node has the new level at once. */
+function checkTooOld({ report }: HealthCheckInput): readonly Finding[] {
+  const statuses = statusesOf(report.nodes);
+  const nodes = statuses.flatMap(({ id, clusterId, version }) => {
+    const levels = statuses.flatMap((other) => (other.clusterId === clusterId ? (other.level ?? []) : []));
+    return levels.some((level) => version.localeCompare(level, 'en', { numeric: true }) < 0) ? id : [];
+  });
+  if (nodes.length === 0) return [];
+  const what = `a development build is running on ${nodes.join(', ')}, and cannot connect to the upgraded nodes: stop it, and start the new version. See docs/operate/upgrades.md#formats-8-and-9`;
+  return [{ cause: 'node-isolated', nodes, what, command: null }];
 }
 
 function checkTlsMismatch(

@@ -17,7 +17,7 @@ import type {
 } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
-import { FEATURE_LEVELS, LEVEL_0_4, type VersionRange } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, LEVEL_0_4, releaseForFeatureLevel, type VersionRange } from '../../wire/versions.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -358,8 +358,12 @@ export class Peers {
   }
 
   onMembershipChanged(change: EffectiveMembership): void {
-    const { index: before } = this.members;
+    const { index: before, level: levelBefore } = this.members;
     this.members.onMembershipChanged(change, this.#links);
+    if (this.members.level > levelBefore && this.#identity.genesis !== null) {
+      const message = `the feature level is now ${releaseForFeatureLevel(this.members.level)}; earlier versions can no longer run in this cluster`;
+      this.#recentEvents.log.info({ event: 'level' }, message);
+    }
     const { voters, outgoing, placement } = change.membership;
     const names = voters.map(nodeNameOf);
     if (placement !== undefined && outgoing.length === 0 && this.members.index > before) {

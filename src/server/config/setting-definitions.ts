@@ -93,8 +93,8 @@ const TABLE = {
     kind: kinds.toggle,
     group: 'node',
     about:
-      'Do not subtract downtime from TTLs and job delays, for example if the system clock is wrong. ' +
-      'The leader’s setting applies, so set it on all nodes.',
+      'Do not subtract downtime from TTLs and job delays. Pass it at the first start after the outage, because ' +
+      'expired keys do not return. It does not affect runAt. The leader’s setting applies, so set it on all nodes.',
     fallback: { type: 'value', value: false },
   },
   /** Name of the site, data center or rack of this node. */

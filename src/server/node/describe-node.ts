@@ -140,7 +140,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     ...recentPast(sources, now),
     ...(sources.startProblems === undefined ? {} : { startProblems: sources.startProblems }),
     expiringCredentials: sources.expiringCredentials,
-    settings: { ...sharedSettings(settings), ...trustSettings(sources) },
+    settings: { preserveTtls: 'false', ...sharedSettings(settings), ...trustSettings(sources) },
     settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
     duplicateIds: [

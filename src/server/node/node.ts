@@ -13,6 +13,7 @@ import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { AWAITS_INIT, type OpenConnection } from '../../api/connection.ts';
 import type { SenderIdentity } from '../../kv/contract/principal.ts';
+import { awaitsMigration } from '../../storage/contract/earlier-formats.ts';
 import { logIdOf, type NodeRun } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
@@ -393,6 +394,11 @@ export class RunningNode {
     );
     const directory = await openNodeDirectory(this.#host, this.#settings).finally(stopProgressLog);
     this.#transition({ type: 'directoryOpened', directory });
+    const { earlierLog } = directory.identity;
+    if (awaitsMigration(earlierLog)) {
+      const message = `migrating the data directory from format ${earlierLog.format}; earlier builds cannot open it afterwards, and cannot connect to this node`;
+      this.#log.warn({ event: 'migration' }, message);
+    }
     if (this.#host.recordNodeStart !== undefined) {
       this.#run = await this.#host.recordNodeStart(this.#settings.dataDir);
     }

@@ -25,10 +25,17 @@ export interface EarlierLog {
   readonly lastTerm: Term;
 }
 
+const ALL_TERMS: Term = Number.MAX_SAFE_INTEGER;
+
+/** Whether no later version has opened the log yet. */
+export function awaitsMigration(log: EarlierLog | undefined): log is EarlierLog {
+  return log?.lastTerm === ALL_TERMS;
+}
+
 /** Describes a log that only the earlier format has written, if this version of the file belongs to one. */
 export function earlierLogOf(file: VersionedFile, version: number | null): EarlierLog | undefined {
   const format = EARLIER_FORMATS.find((each) => each[file] === version)?.directory;
-  return format === undefined ? undefined : { format, lastTerm: Number.MAX_SAFE_INTEGER };
+  return format === undefined ? undefined : { format, lastTerm: ALL_TERMS };
 }
 
 /** Returns the entry as it must be applied, replicated and archived. */

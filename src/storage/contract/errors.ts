@@ -38,7 +38,7 @@ export function unsupportedFormatError(
   const steps = versionOf === undefined ? null : exportStepsFor(versionOf, version);
   return errorWithHint(
     'FORMAT_UNSUPPORTED',
-    `${what} has format ${version}; this version of Quorate reads format ${known}`,
+    `${what} has format ${version}, which this version of Quorate does not read`,
     steps ??
       `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
   );

@@ -25,7 +25,7 @@ export function exportStepsFor(data: StoredData, version: number): string | null
   const commits = readers.map(({ commit }) => commit).join(' or ');
   const exportStep =
     data === 'directory'
-      ? `Start the nodes with commit ${commits}, and run its ${first.exportCommand}`
+      ? `Build commit ${commits}, start the nodes with it, and use it to run ${first.exportCommand}`
       : `Restore it with commit ${commits}, and export the keys to keys.jsonl`;
   return `${exportStep}; then run quorate import keys.jsonl on a new cluster. Nothing was changed. See ${STEPS}`;
 }

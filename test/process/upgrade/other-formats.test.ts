@@ -133,7 +133,7 @@ test.each([
   async (name, commit, step) => {
     const data = await unpacked(`unsupported/${name}`, 'data');
     const commands = [await startOn(data), ...(await offlineReadersOf(data))];
-    const hint = `Start the nodes with commit ${commit}, and run its ${step.replace(OLD_COMMAND, 'quorate')}; ${THEN_IMPORT}`;
+    const hint = `Build commit ${commit}, start the nodes with it, and use it to run ${step.replace(OLD_COMMAND, 'quorate')}; ${THEN_IMPORT}`;
     expect(await hintsOf(commands)).toEqual(commands.map(() => hint));
   },
 );

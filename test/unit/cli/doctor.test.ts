@@ -434,6 +434,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['config-mismatch n3'],
       all(trusting('a')),
     ],
+    [
+      'a rolling upgrade of a development build',
+      { ...all({ version: '0.3.0', level: '0.3' }), n3: { version: '0.4.0', level: '0.4' } },
+      ['node-isolated n1 n2', 'version-skew n1 n2'],
+      all({ version: '0.4.0', level: '0.4' }),
+    ],
     ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['version-skew n1 n2'], {}],
     [
       'a Node.js that is too old for the upgrade',

@@ -29,6 +29,7 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     historyRetentionMs: history.retentionMs === Infinity ? 'unset' : history.retentionMs,
     historyRetentionRevisions: history.retainedRevisions,
     historyRetentionBytes: history.softLimit === undefined ? retainedBytes : 'unset',
+    // A peer of 0.3 would warn of a setting that it lacks.
     ...(settings.preserveTtls && { preserveTtls: true }),
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),

@@ -142,7 +142,7 @@ export function planZoneUpdate({ status, roster }: MembershipContext): Membershi
 
 /**
  * Returns a membership with the highest feature level (format and protocol version) that all members support,
- * which is `lowestLevel` while that is unknown. * Returns null if the level cannot be raised now.
+ * which is `lowestLevel` while that is unknown. Returns null if the level cannot be raised now.
  */
 export function planFeatureLevelUpgrade(
   { status, roster }: MembershipContext,
