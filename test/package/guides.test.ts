@@ -3,34 +3,18 @@
  * comments are only type-checked.
  * @module-tag long
  */
-import { execFile } from 'node:child_process';
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-import { connect } from '../../src/client/index.ts';
 import { startDemo } from '../support/demo.ts';
+import { expectToPrintComments, guidePrograms } from '../support/guide-programs.ts';
 import { type InstalledPackage, installBothPackages } from '../support/installed-package.ts';
 import { storeLibraries } from '../support/store-libraries.ts';
-import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
+import { codeFiles, ROOT } from '../tidy/repository.ts';
 
 const DEPENDENCIES = storeLibraries();
-/**
- * An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run
- * those.
- */
-const STARTS_NODES = /from 'quorate-kv\/(?:testing|server)'/u;
-
-const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
-  const name = path.basename(page.path, '.md');
-  // frameworks.test.ts runs the servers of this page.
-  if (name === 'frameworks') return [];
-  const blocks = [...page.text.matchAll(/```ts\n(.*?)```/gsu)].map(([, code = '']) => code);
-  return blocks.every((code) => STARTS_NODES.test(code))
-    ? blocks.map((code, index) => ({ file: `${name}-${index}.mts`, code, needsCluster: false }))
-    : [{ file: `${name}.mts`, code: blocks.join('\n'), needsCluster: true }];
-});
+const PROGRAMS = guidePrograms();
 
 /** The names that an example in a doc comment may use without declaring them. */
 const COMMENT_CONTEXT = `
@@ -103,28 +87,8 @@ describe('on an empty store', () => {
 
   test.for(PROGRAMS.filter(({ needsCluster }) => needsCluster))(
     '$file prints what its comments say',
-    async ({ file, code }, { signal }) => {
-      await using db = await connect(url);
-      await db.delete({ prefix: '', includeInternal: true });
-      await installed.write(file, code.replaceAll(/quorate:\/\/[\d.:,]+/gu, url));
-      const expected = [...code.matchAll(/console\.log\(.*; \/\/ (.+)$/gmu)].map(([, text = '']) => text);
-
-      const running = promisify(execFile)('node', [file], {
-        cwd: installed.dir,
-        env: { ...process.env, QUORATE_ENDPOINTS: url },
-        signal,
-      });
-      const runsUntilInterrupted = code.includes("'SIGINT'");
-      let lineCount = 0;
-      running.child.stdout?.on('data', (text: string) => {
-        lineCount += text.split('\n').length - 1;
-        if (runsUntilInterrupted && lineCount >= expected.length) running.child.kill('SIGINT');
-      });
-      const lines = (await running).stdout.split('\n').slice(0, -1);
-
-      // Background workers print concurrently with the rest of the program.
-      if (runsUntilInterrupted) expect(lines.toSorted()).toEqual(expected.toSorted());
-      else expect(lines).toEqual(expected);
+    async (program, { signal }) => {
+      await expectToPrintComments(program, { installed, url, signal });
     },
   );
 });
