@@ -1,23 +1,23 @@
 /**
  * @module-tag long
  * @module-tag haproxy
+ * @module-tag earlier-builds
  */
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:https';
 import path from 'node:path';
-import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { expect, onTestFailed, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
-import { Build } from '../support/edited-build.ts';
 import { freePorts } from '../support/harness/free-ports.ts';
 import { waitFor } from '../support/harness/wait-for.ts';
+import { PREVIOUS_RELEASE, provideEarlierBuild } from '../support/versions/earlier-builds.ts';
 import { readText } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 
-/** Not a guarantee, only a timeout: the test first compiles the next version. */
+/** Not a guarantee, only a timeout: the test may first build the previous release. */
 const TIMEOUT_MS = 300_000;
 
 interface Proxy {
@@ -28,11 +28,10 @@ interface Proxy {
 }
 
 test(
-  'clients behind HAProxy see no failed call while each node is restarted with the next version',
+  'clients behind HAProxy see no failed call while each node is upgraded from the previous release',
   async () => {
-    const next = await Build.edited(NEXT_VERSION);
-    onTestFinished(() => next.dispose());
-    await using cluster = await startCluster({ tls: true });
+    const { main } = await provideEarlierBuild(PREVIOUS_RELEASE);
+    await using cluster = await startCluster({ tls: true, main });
     const { program, any, leader } = await startProxy(cluster);
     await using _ = program;
     onTestFailed(() => {
@@ -56,7 +55,7 @@ test(
     })();
     for (const node of cluster.nodes) {
       await node.stop();
-      node.use(next.main);
+      node.use();
       await node.start();
       const before = calls;
       await waitFor('more calls', () => (calls > before + 10 ? true : undefined));

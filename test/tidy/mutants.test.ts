@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
+import { NEXT_CLIENT_PROTOCOL } from '../process/upgrade/next-client-protocol.ts';
 import { LOCAL_READS, NO_CHECK_QUORUM } from '../simulator/mutants/canaries.ts';
 import { editsOf } from '../simulator/mutants/mutant.ts';
 import { MUTANTS } from '../simulator/mutants/mutants.ts';
@@ -20,13 +20,13 @@ function complaints(where: string, edits: readonly Edit[]): readonly string[] {
   }
 }
 
-test('the text that a mutant or the invented next version replaces occurs exactly once', () => {
+test('the text that a mutant or the invented client protocol replaces occurs exactly once', () => {
   expect(MUTANTS.length).toBeGreaterThan(100);
   expect([
     ...[...MUTANTS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((mutant) =>
       complaints(`${mutant.name} in test/simulator/mutants`, editsOf(mutant)),
     ),
-    ...complaints('test/process/upgrade/next-version.ts', NEXT_VERSION),
+    ...complaints('test/process/upgrade/next-client-protocol.ts', NEXT_CLIENT_PROTOCOL),
   ]).toEqual([]);
 });
 

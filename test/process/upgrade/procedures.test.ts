@@ -4,14 +4,15 @@
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { Build } from '../../support/edited-build.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { untilLevel } from '../../support/versions/cluster-report.ts';
+import { PREVIOUS_RELEASE, provideEarlierBuild } from '../../support/versions/earlier-builds.ts';
 import { quorate } from '../cli/cli-process.ts';
+import { LEVEL } from './fixtures.ts';
 import { LongRunningCalls } from './long-running-calls.ts';
-import { NEXT_RELEASE, NEXT_VERSION } from './next-version.ts';
 
 const OPTIONS = { timeout: 300_000 };
 
@@ -33,26 +34,25 @@ async function restartEach(cluster: Cluster, change?: (node: LocalNode) => unkno
   }
 }
 
-test('long-running calls outlast a transfer, a switchover, restarts and an upgrade', OPTIONS, async () => {
-  const next = await Build.edited(NEXT_VERSION);
-  onTestFinished(() => next.dispose());
-  await using cluster = await startCluster({ zones: ['a', 'b', 'c'] });
+test('long-running calls outlast an upgrade, a transfer, restarts and a switchover', {
+  ...OPTIONS,
+  tags: ['earlier-builds'],
+}, async () => {
+  const { main } = await provideEarlierBuild(PREVIOUS_RELEASE);
+  await using cluster = await startCluster({ zones: ['a', 'b', 'c'], main });
   const db = await cluster.connect();
   const calls = new LongRunningCalls(db, 'app');
   await calls.expectToRunAfter('the start');
+
+  await restartEach(cluster, (node) => node.use());
+  await untilLevel(cluster.nodes, LEVEL);
+  await calls.expectToRunAfter('an upgrade');
 
   await waitFor('a transfer', () => operate(cluster, 'transfer'));
   await calls.expectToRunAfter('a transfer');
 
   await restartEach(cluster);
   await calls.expectToRunAfter('a rolling restart');
-
-  await restartEach(cluster, (node) => node.use(next.main));
-  await waitFor(
-    'the next level',
-    async () => (await cluster.node('n1').status()).level === NEXT_RELEASE || undefined,
-  );
-  await calls.expectToRunAfter('an upgrade');
 
   for (const voters of ['a=1', 'b=1', 'a=1,b=1,c=1']) {
     await operate(cluster, `placement set --voters ${voters}`);

@@ -1,129 +1,148 @@
-/** @module-tag long */
+/**
+ * Follows docs/operate/upgrades.md from 0.3.0 to this version. test/deploy/systemd-upgrade.test.ts runs its
+ * commands for systemd.
+ * @module-tag long
+ * @module-tag earlier-builds
+ */
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 
-import { connect } from '../../../src/client/index.ts';
-import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { Build } from '../../support/edited-build.ts';
+import type { connect } from '../../../src/client/index.ts';
+import { fingerprint } from '../../property/storage/corrupt-files.ts';
+import { type Cluster, type Database, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
-import { SteadyWriter } from '../../support/trials/steady-writer.ts';
-import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.ts';
-import { NEXT_RELEASE, NEXT_VERSION, RELEASE } from './next-version.ts';
+import { contentsOf } from '../../support/store-contents.ts';
+import { ArchiveJob } from '../../support/versions/archive-job.ts';
+import { agreedState, untilLevel } from '../../support/versions/cluster-report.ts';
+import {
+  type Checkout,
+  PREVIOUS_RELEASE,
+  provideEarlierBuild,
+  runQuorate,
+  THIS_BUILD,
+} from '../../support/versions/earlier-builds.ts';
+import { ScriptedQueue } from '../../support/versions/scripted-queue.ts';
+import { markRestorePoint, runWorkload, shareJobs, withWire } from '../../support/versions/workload.ts';
+import { ApplicationLoad } from './application-load.ts';
+import { expectOneRange, expectToRefuse, LEVEL, startWorkloadCluster } from './fixtures.ts';
+import { restoredEntries } from './recording.ts';
 
-const TIMEOUT_MS = 300_000;
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 300_000 });
 
-/** Has a feature level of its own, so an older node fails if anything new is used too early. */
-let next: Build;
+const OLD_LEVEL = '0.3';
+/** In seconds. A leader raises the level when all members have supported it for ten. */
+const LONGER_THAN_A_RAISE = 13;
+
+let old: Checkout;
 
 beforeAll(async () => {
-  next = await Build.edited(NEXT_VERSION);
-}, TIMEOUT_MS);
-
-afterAll(async () => {
-  await next.dispose();
+  old = await provideEarlierBuild(PREVIOUS_RELEASE);
 });
 
-test('no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed', {
-  timeout: TIMEOUT_MS,
-}, async () => {
-  await using cluster = await startCluster({ nodes: 3 });
-  const writer = new SteadyWriter(await cluster.connect());
-  const [n1, n2, n3] = cluster.nodes;
-  if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('three nodes');
-  // A new cluster starts at the initial feature level, which may be lower.
-  await untilLevel(cluster, RELEASE);
+test('no call of either SDK fails while two nodes are upgraded and rolled back, and then all are upgraded', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  const { nodes, endpoints, backend } = cluster;
+  const n1 = cluster.node('n1');
+  const others = nodes.filter((node) => node !== n1);
+  const archive = path.join(backend.dir, 'archive');
+  await using oldDb = await connectOldSdk(cluster);
+  const load = new ApplicationLoad(oldDb, 'old');
+  const loads = [load, new ApplicationLoad(await cluster.connect(), 'new')];
+  await load.runFor(2);
 
-  for (const node of [n1, n2]) await replace(cluster, node, next.main);
+  await operate(cluster, 'snapshot', 'save', path.join(backend.dir, 'before.snapshot'));
+  await using newJob = await ArchiveJob.start(THIS_BUILD, archive, endpoints);
+  for (const node of others) await replace(cluster, node, THIS_BUILD);
+  // Each version leads the other for a while.
+  await transfer(cluster, 'n2');
+  await load.runFor(LONGER_THAN_A_RAISE);
   await killLeader(cluster);
-  for (const node of [n1, n2]) await replace(cluster, node);
-  expect(await levels(cluster)).toEqual([RELEASE, RELEASE, RELEASE]);
+  await transfer(cluster, 'n1');
+  await load.runFor(2);
+  await untilLevel(nodes, OLD_LEVEL);
 
-  for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
-  await untilLevel(cluster, NEXT_RELEASE);
+  for (const node of others) await replace(cluster, node, old);
+  await newJob.stop();
+  await using oldJob = await ArchiveJob.start(old, archive, endpoints);
+  await load.runFor(2);
+  await untilLevel(nodes, OLD_LEVEL);
+  await oldJob.stop();
+
+  await using lastJob = await ArchiveJob.start(THIS_BUILD, archive, endpoints);
+  for (const node of nodes) await replace(cluster, node, THIS_BUILD);
+  await untilLevel(nodes, LEVEL);
+  await load.runFor(2);
   await killLeader(cluster);
-  const written = writer.acknowledged.size;
-  await waitFor('more writes', () => (writer.acknowledged.size > written + 100 ? true : undefined));
-  await writer.stop();
-  expect(writer.failures).toEqual([]);
-  expect(await missing(cluster, writer)).toEqual([]);
+  for (const each of loads) await each.runFor(2);
+  await ApplicationLoad.finish(loads);
+  await agreedState(nodes);
+  await lastJob.stop();
+  await expectOneRange(archive);
+  expect(await restoredEntries(archive)).toEqual((await contentsOf(oldDb)).entries);
 
   await n1.stop();
-  n1.use();
-  n1.launch();
-  expect((await n1.exit).code).not.toBe(0);
-  expect(n1.tail()).toContain('FORMAT_UNSUPPORTED');
-  expect(n1.tail()).toContain(`Start Quorate ${NEXT_RELEASE} or later`);
-  n1.use(next.main);
+  const before = await fingerprint(n1.dataDir);
+  await expectToRefuse(n1, old);
+  expect(await fingerprint(n1.dataDir)).toEqual(before);
   await n1.start();
+  await agreedState(nodes);
 });
 
-/** The client of this tree, and that of the next version. */
-type Connect = typeof connect;
+test('an archive restores to points before and after the change of level', async () => {
+  await using cluster = await startWorkloadCluster(old);
+  const archive = path.join(cluster.backend.dir, 'archive');
+  await using oldJob = await ArchiveJob.start(old, archive, cluster.endpoints);
+  const beforeRaise = await runWorkload(cluster, old);
+  await oldJob.stop();
+  await using newJob = await ArchiveJob.start(THIS_BUILD, archive, cluster.endpoints);
+  for (const node of cluster.nodes) await replace(cluster, node, THIS_BUILD);
+  await untilLevel(cluster.nodes, LEVEL);
 
-test('clients of one version work with nodes of the other, in both directions', {
-  timeout: TIMEOUT_MS,
-}, async () => {
-  const { connect: connectNext }: { readonly connect: Connect } = await import(next.client);
-  for (const [client, main] of [
-    [connect, next.main],
-    [connectNext, undefined],
-    [connectNext, next.main],
-  ] as const) {
-    await using cluster = await startCluster({ nodes: 1, main });
-    await using db = await client(cluster.endpoints);
-    const watch = db.watch({ prefix: 'k/' });
-    const { revision } = await db.put('k/a', 'one');
-    for await (const { events } of watch) {
-      expect(events[0]?.entry?.text()).toBe('one');
-      break;
-    }
-    await using lock = await db.lock('l');
-    await db.put('k/a', 'two', { fence: lock, ifRevision: revision });
-    await db.transact(async (tx) => tx.put('k/b', (await tx.get('k/a'))?.text() ?? ''));
-    expect(await db.count({ prefix: 'k/' })).toBe(2);
-    await expect(db.put('k/a', 'x', { ifRevision: revision })).rejects.toMatchObject({ code: 'CONFLICT' });
+  const db = await cluster.connect();
+  const afterRaise = await withWire(cluster.node('n1'), async (wire) => {
+    const queue = new ScriptedQueue(db, wire, 'later');
+    await shareJobs(queue);
+    return await markRestorePoint(db);
+  });
+  await db.put('text', 'after the last restore point');
+  await newJob.stop();
+  await expectOneRange(archive);
+  for (const { revision, entries } of [beforeRaise, afterRaise]) {
+    expect(await restoredEntries(archive, '--revision', String(revision))).toEqual(entries);
   }
 });
 
-test.each(earlierVersions())(
-  'a cluster built from the commit of %s is upgraded to this version, and clients of both see no failed call',
-  { tags: ['earlier-builds'], timeout: TIMEOUT_MS },
-  async (version) => {
-    const dist = path.join(await provideEarlierBuild(version), 'dist');
-    const main = path.join(dist, 'bin/quorate.js');
-    const old: { readonly connect: Connect } = await import(path.join(dist, 'client/index.js'));
-    await using cluster = await startCluster({ nodes: 3, main });
-    await using oldClient = await old.connect(cluster.endpoints);
-    const newClient = await cluster.connect();
-    const clients = [oldClient, newClient];
-    // The writers use the same keys, so each gets a prefix.
-    const writers = clients.map(
-      (db, at) => new SteadyWriter({ put: (key, value) => db.put(`${at}/${key}`, value) }),
-    );
-    // The way back: the earlier version opens a directory that this one has written to.
-    await replace(cluster, cluster.node('n1'));
-    await replace(cluster, cluster.node('n1'), main);
-    for (const node of cluster.nodes) {
-      await replace(cluster, node);
-      if (node.id === 'n2') await killLeader(cluster);
-    }
-    await Promise.all(writers.map((writer) => writer.stop()));
-    for (const [at, { failures, acknowledged }] of writers.entries()) {
-      expect(failures).toEqual([]);
-      expect(acknowledged.size).toBeGreaterThan(0);
-      expect(await newClient.count({ prefix: `${at}/` })).toBe(acknowledged.size);
-    }
-  },
-);
+test('the SDK of this version runs jobs, `runAt`, schedules and TTLs on a cluster of 0.3.0', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  const load = new ApplicationLoad(await cluster.connect(), 'new');
+  await load.runFor(3);
+  await ApplicationLoad.finish([load]);
+  expect(await agreedState(cluster.nodes)).toMatchObject({ level: OLD_LEVEL });
+});
 
-/**
- * Does what an operator does for each node: stop it, start the other version, and wait until all nodes agree.
- */
-async function replace(cluster: Cluster, node: LocalNode, main?: string): Promise<void> {
+async function connectOldSdk({ endpoints }: Cluster): Promise<Database> {
+  const sdk: { readonly connect: typeof connect } = await import(path.join(old.dir, 'dist/client/index.js'));
+  return await sdk.connect(endpoints);
+}
+
+/** Runs a command of the old version, because the guide upgrades the workstation last. */
+async function operate({ endpoints }: Cluster, ...args: string[]): Promise<string> {
+  return await runQuorate(old, ...args, '--endpoints', endpoints);
+}
+
+/** Does what the guide says for each node, except for its pause. A check fails during an election. */
+async function replace(cluster: Cluster, node: LocalNode, { main }: Checkout): Promise<void> {
+  await waitFor(`a cluster that can spare ${node.id}`, () =>
+    operate(cluster, 'status', '--check', '--without', node.id),
+  );
   await node.stop();
   node.use(main);
   await node.start();
-  await cluster.leader();
+  await waitFor('a healthy cluster', () => operate(cluster, 'status', '--check'));
+}
+
+async function transfer(cluster: Cluster, to: string): Promise<void> {
+  await waitFor(`a transfer to ${to}`, () => operate(cluster, 'transfer', '--to', to));
 }
 
 async function killLeader(cluster: Cluster): Promise<void> {
@@ -131,21 +150,4 @@ async function killLeader(cluster: Cluster): Promise<void> {
   await leader.kill9();
   await cluster.leader();
   await leader.start();
-}
-
-async function levels(cluster: Cluster): Promise<readonly (string | null)[]> {
-  return (await Promise.all(cluster.nodes.map((node) => node.status()))).map(({ level }) => level);
-}
-
-async function untilLevel(cluster: Cluster, release: string): Promise<void> {
-  await waitFor(`feature level ${release}`, async () =>
-    (await levels(cluster)).every((level) => level === release) ? true : undefined,
-  );
-}
-
-async function missing(cluster: Cluster, { acknowledged }: SteadyWriter): Promise<readonly string[]> {
-  const db = await cluster.connect();
-  const found = new Map<string, number>();
-  for await (const { key, modRevision } of db.scan({ prefix: 'steady/' })) found.set(key, modRevision);
-  return [...acknowledged].filter(([key, revision]) => found.get(key) !== revision).map(([key]) => key);
 }

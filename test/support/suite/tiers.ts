@@ -63,7 +63,7 @@ export const TIERS: readonly Tier[] = [
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
-    needs: ['earlier-builds'],
+    needs: ['earlier-builds', 'cc'],
   },
   {
     name: 'console',
@@ -117,6 +117,7 @@ export const TIERS: readonly Tier[] = [
       'docker',
       'compose',
       'systemd',
+      'earlier-builds',
       'object-storage',
       'haproxy',
       'nginx',

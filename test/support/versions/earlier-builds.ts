@@ -3,57 +3,80 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-import { linesOf, run } from '../engine/command.ts';
+import { run } from '../engine/command.ts';
 import { CACHE } from '../programs/cache-directory.ts';
-import { CHECKSUMS_FILE, RECORDINGS, recordedVersions, unpack } from './recordings.ts';
+import { unpack } from './recordings.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** Returns what upgrades are tested from: the recorded versions, or the commit in QUORATE_UPGRADE_FROM. */
-export function earlierVersions(): string[] {
-  const chosen = process.env['QUORATE_UPGRADE_FROM'];
-  return chosen === undefined ? recordedVersions() : [chosen];
+/** The commit that stands for each earlier format of data directories, by the name of its recording. */
+export const EARLIER_COMMITS = {
+  'format-8': '7cdec40c3b3d792452ce94766f3d39019de60ba5',
+  'format-9': '3259ba95812ef2e7dcfe3450ab6fd9a6d56e6ba9',
+  'format-10': '183d1040e14279b6fda3af3d74b0540843e9a474',
+} as const;
+
+export type EarlierVersion = keyof typeof EARLIER_COMMITS;
+
+/** Quorate 0.3.0, from which a rolling upgrade leads to this version. */
+export const PREVIOUS_RELEASE = 'format-10';
+
+/** A checkout of this repository that has been built. */
+export interface Checkout {
+  readonly dir: string;
+  /** The path of its `quorate` command. */
+  readonly main: string;
 }
 
-/** Builds one of `earlierVersions()` unless it is cached, and returns the directory of the checkout. */
-export async function provideEarlierBuild(version: string): Promise<string> {
-  const commit = recordedVersions().includes(version)
-    ? await commitOfRecording(version)
-    : await git('rev-parse', '--verify', `${version}^{commit}`);
+export const THIS_BUILD = checkoutIn(ROOT);
+
+export function isEarlierVersion(name: string): name is EarlierVersion {
+  return Object.hasOwn(EARLIER_COMMITS, name);
+}
+
+export function earlierVersions(): EarlierVersion[] {
+  return Object.keys(EARLIER_COMMITS).filter(isEarlierVersion);
+}
+
+/** Builds the version's commit unless it is cached. */
+export async function provideEarlierBuild(version: EarlierVersion): Promise<Checkout> {
+  const commit = EARLIER_COMMITS[version];
   const dir = path.join(CACHE, `commit-${commit}`);
-  if (existsSync(dir)) return dir;
+  if (existsSync(dir)) return checkoutIn(dir);
   await mkdir(CACHE, { recursive: true });
   const scratch = await mkdtemp(`${dir}-`);
   try {
     const sources = path.join(scratch, 'sources.tar.gz');
-    await git('archive', '--output', sources, commit);
+    await archiveCommit(commit, sources);
     const cwd = await unpack(sources, path.join(scratch, 'checkout'));
     await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd });
     await run('npm', ['run', 'build'], { cwd });
-    await rename(cwd, dir);
-    return dir;
+    await rename(cwd, dir).catch((error: unknown) => {
+      // Another test file may have built the same commit meanwhile.
+      if (!existsSync(dir)) throw error;
+    });
+    return checkoutIn(dir);
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
 }
 
-/**
- * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of
- * commits, a copy of the repository may lack the tags, and the directory may move.
- */
-async function commitOfRecording(version: string): Promise<string> {
-  const blob = await git('hash-object', path.join(RECORDINGS, version, CHECKSUMS_FILE));
-  const found = await git('log', '--format=%H %P', `--find-object=${blob}`, '--', `*/${CHECKSUMS_FILE}`);
-  const [commit, parent] = linesOf(found).at(-1)?.split(' ') ?? [];
-  if (commit === undefined) throw new Error(`No commit has the recording of ${version}. Commit it.`);
-  // The oldest commit of a shallow clone seems to add every file.
-  if (parent === undefined && (await git('rev-parse', '--is-shallow-repository')) === 'true') {
-    throw new Error(`This clone may lack the commit of version ${version}. Run: git fetch --unshallow`);
-  }
-  return commit;
+/** Runs the `quorate` command of a checkout, and returns its standard output. Rejects if it fails. */
+export async function runQuorate({ main }: Checkout, ...args: readonly string[]): Promise<string> {
+  return await run(process.execPath, [main, ...args]);
 }
 
-async function git(...args: readonly string[]): Promise<string> {
-  // The full tests run as root, often in the clone of another user.
-  return (await run('git', ['-c', `safe.directory=${ROOT}`, ...args], { cwd: ROOT })).trim();
+function checkoutIn(dir: string): Checkout {
+  return { dir, main: path.join(dir, 'dist/bin/quorate.js') };
+}
+
+async function archiveCommit(commit: string, file: string): Promise<void> {
+  try {
+    // The full tests run as root, often in the clone of another user.
+    await run('git', ['-c', `safe.directory=${ROOT}`, 'archive', '--output', file, commit], { cwd: ROOT });
+  } catch (cause) {
+    throw new Error(`Cannot read commit ${commit}. In a shallow clone, run: git fetch --unshallow`, {
+      cause,
+    });
+  }
 }
