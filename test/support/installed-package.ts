@@ -21,6 +21,11 @@ export async function installPackage(): Promise<InstalledPackage> {
   return await install(tmpdir(), [pack]);
 }
 
+/** Installs both packages of another checkout, which has been built. */
+export async function installPackagesOf(checkout: string): Promise<InstalledPackage> {
+  return await install(tmpdir(), [(dir) => pack(dir, checkout), (dir) => packClient(dir, checkout)]);
+}
+
 export async function installClient(): Promise<InstalledPackage> {
   return await install(tmpdir(), [packClient]);
 }
@@ -34,13 +39,13 @@ export async function installBothPackages(parent = tmpdir()): Promise<InstalledP
 type Pack = (dir: string) => Promise<string>;
 
 /** Without `--ignore-scripts`, npm would build again while other tests use `dist/`. */
-async function pack(dir: string): Promise<string> {
+async function pack(dir: string, cwd = ROOT): Promise<string> {
   const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', dir];
-  return (await run('npm', args, { cwd: ROOT })).stdout.trim();
+  return (await run('npm', args, { cwd })).stdout.trim();
 }
 
-async function packClient(dir: string): Promise<string> {
-  return (await run(process.execPath, ['scripts/build/pack-client.ts', dir], { cwd: ROOT })).stdout.trim();
+async function packClient(dir: string, cwd = ROOT): Promise<string> {
+  return (await run(process.execPath, ['scripts/build/pack-client.ts', dir], { cwd })).stdout.trim();
 }
 
 async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {
