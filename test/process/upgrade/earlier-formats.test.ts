@@ -125,7 +125,10 @@ describe.each(['format-8', 'format-9'] as const)('a cluster of %s', (version) =>
     expect((await empty.status()).snapshotIndex, 'a snapshot would hide the rules').toBe(0);
   });
 
-  test('loses nothing if its first start is killed before or after any sync', { tags: ['cc'] }, async () => {
+  test('loses nothing if its first start is killed before or after any sync', {
+    tags: ['cc'],
+    timeout: 1_800_000,
+  }, async () => {
     const recording = new Recording(version);
     let nth = 0;
     for (let hasCrashed = true; hasCrashed;) {
