@@ -13,8 +13,8 @@ export interface Membership {
   readonly outgoing: readonly MemberId[];
   readonly learners: readonly MemberId[];
   /**
-   * The members' addresses, sorted by id; absent until the first membership change. Raft does not use this
-   * field.
+   * The members' addresses, sorted by id; absent until the first membership change, or empty if only the level
+   * has been raised. Raft does not use this field.
    */
   readonly roster?: readonly MemberRecord[];
   /**

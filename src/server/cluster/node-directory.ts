@@ -54,7 +54,7 @@ function checkPeerAddresses(
   { genesis, membership }: IdentityRecord,
 ): QuorateError | null {
   // After the first membership change, the stored membership has a roster with the addresses of all members.
-  if (genesis === null || membership?.membership.roster !== undefined) return null;
+  if (genesis === null || (membership?.membership.roster ?? []).length > 0) return null;
   const given = peers.map(({ id }) => id);
   const initial = genesis.voters.map(({ id }) => id);
   const missing = initial.filter((id) => !given.includes(id));

@@ -1,8 +1,11 @@
 /** @module-tag long */
+import { cp } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { startCluster } from '../../support/cluster.ts';
+import { planCluster, startCluster } from '../../support/cluster.ts';
+import { startArgs } from '../../support/harness/local-node.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { untilLevel } from '../../support/versions/cluster-report.ts';
 
 test('when members move with their data, the others find them without a restart', async () => {
   await using cluster = await startCluster();
@@ -33,4 +36,16 @@ test('when members move with their data, the others find them without a restart'
     const lists = statuses.map(({ members }) => members.map(({ id, peer }) => `${id}=${peer}`).join());
     return lists.every((list) => list === backend.peers) ? true : undefined;
   });
+});
+
+test('copies of the directories of a new cluster know only the addresses in their `--peers`', async () => {
+  await using cluster = await startCluster({ name: 'copied' });
+  await using elsewhere = await planCluster({ name: 'copied' });
+  await untilLevel(cluster.nodes, '0.4');
+  const [original, copy] = [cluster.node('n1'), elsewhere.node('n1')];
+  await original.stop();
+  await cp(original.dataDir, copy.dataDir, { recursive: true });
+  copy.launch(startArgs(copy, 'copied', `n1=${copy.peer}`));
+  expect((await copy.exit).code).not.toBe(0);
+  expect(copy.tail()).toContain('is missing cluster members: n2, n3');
 });

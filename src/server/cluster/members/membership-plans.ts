@@ -145,12 +145,14 @@ export function planZoneUpdate({ status, roster }: MembershipContext): Membershi
  * which is `lowestLevel` while that is unknown. Returns null if the level cannot be raised now.
  */
 export function planFeatureLevelUpgrade(
-  { status, roster }: MembershipContext,
+  { status }: MembershipContext,
   supported: Pick<SupportedFeatureLevels, 'highestCommonLevel'>,
   lowestLevel = INITIAL_FEATURE_LEVEL,
 ): Membership | null {
   const { membership, mayReconfigure } = status;
   const level = supported.highestCommonLevel(membersOf(membership), status.id) ?? lowestLevel;
   if (level <= (membership.level ?? INITIAL_FEATURE_LEVEL) || !mayReconfigure) return null;
-  return { ...membership, roster, level };
+  // The formats need a roster before a level. With addresses in it, copies of the directories would dial the
+  // originals, whatever their `--peers` say.
+  return { ...membership, roster: membership.roster ?? [], level };
 }

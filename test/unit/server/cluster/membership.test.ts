@@ -184,7 +184,7 @@ describe('the feature level of the cluster', () => {
     expect(raised({ n2: 5, n3: 5 })).toMatchObject({
       level: 5,
       voters: ids('n1 n2 n3'),
-      roster: expect.any(Array),
+      roster: [],
     });
     expect(raised({ n2: 4, n3: 5 })).toMatchObject({ level: 4 });
   });
