@@ -10,7 +10,7 @@
  *   leases      get their full TTL once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
  *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted immediately.
- *               If it does not advance, each `runAt` becomes the delay that it had left.
+ *               If TTLs are preserved, each `runAt` becomes the delay that it had left.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
@@ -54,10 +54,12 @@ export interface NewClusterIdentity {
   /** The id of the new cluster, in hexadecimal. */
   readonly clusterId: string;
   /**
-   * The whole milliseconds that have passed for expiring keys and delayed jobs. Without it, they keep their
-   * times.
+   * The whole milliseconds that have passed for expiring keys and delayed jobs; undefined if that is
+   * unknown.
    */
   readonly ageMs?: number | undefined;
+  /** Keys and jobs keep the time that they had left, whatever `ageMs` or a job's `runAt` is. */
+  readonly preserveTtls?: boolean | undefined;
 }
 
 /** What has become due by the age of a backup. */
@@ -68,8 +70,9 @@ export interface ExpiredCounts {
 
 export function resetStateForNewCluster(
   state: KvState,
-  { revision, clusterId, ageMs }: NewClusterIdentity,
+  { revision, clusterId, preserveTtls = false, ...age }: NewClusterIdentity,
 ): ExpiredCounts {
+  const ageMs = preserveTtls ? undefined : age.ageMs;
   const { leases, sessions, history, clocks } = state.tables;
   const clusterTimeMs = state.clusterTimeMs + (ageMs ?? 0);
   invariant(
@@ -83,7 +86,7 @@ export function resetStateForNewCluster(
   for (const id of sessions.expiredIds(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
   for (const id of leases.idsAfter(null, leases.size)) leases.markRestoredFromBackup(id, clusterTimeMs);
   clocks.forgetLastEntry();
-  if (ageMs === undefined) turnTimesOfDayIntoDelays(state, revision);
+  if (preserveTtls) turnTimesOfDayIntoDelays(state, revision);
   const due = ageMs === undefined ? { keys: 0, jobs: 0 } : expireUntil(state, clusterTimeMs, revision);
   state.restore({
     type: 'scalars',

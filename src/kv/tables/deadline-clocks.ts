@@ -56,12 +56,13 @@ export class DeadlineClocks {
       timeOfDay === null || latestTimeOfDayMs === 0
         ? 0
         : timeOfDay.earliestMs - latestTimeOfDayMs - elapsedMs;
-    const expectedMs = timeOfDayMs === 0 ? 0 : timeOfDayMs + elapsedMs;
+    const missedMs = pausedMs ?? (gapMs < MIN_OUTAGE_MS ? 0 : Math.min(gapMs, MAX_TTL_MS));
+    const expectedMs = timeOfDayMs === 0 ? 0 : timeOfDayMs + elapsedMs + missedMs;
     const { earliestMs = expectedMs, latestMs = expectedMs } = timeOfDay ?? {};
     this.#row = {
       type: 'clocks',
       atMs: clusterTimeMs,
-      outageMs: outageMs + (pausedMs ?? (gapMs < MIN_OUTAGE_MS ? 0 : Math.min(gapMs, MAX_TTL_MS))),
+      outageMs: outageMs + missedMs,
       // Bounds that a wrong clock has widened do not move it.
       timeOfDayMs: Math.min(Math.max(expectedMs, earliestMs), latestMs),
       latestTimeOfDayMs: timeOfDay?.latestMs ?? 0,
@@ -85,9 +86,9 @@ export class DeadlineClocks {
     return clusterTimeMs + this.offsetMs(clockOf(key, clusterTimeMs));
   }
 
-  /** Returns the deadline to store for a time of day; null if no entry has told the time of day. */
+  /** Returns the deadline to store for a time of day; null if the current entry has no bounds for it. */
   fromTimeOfDay(timeOfDayMs: number): number | null {
-    return this.#row.timeOfDayMs === 0 ? null : TIME_OF_DAY_BASE_MS + timeOfDayMs;
+    return this.#row.latestTimeOfDayMs === 0 ? null : TIME_OF_DAY_BASE_MS + timeOfDayMs;
   }
 
   /** Returns the cluster time at which a key with this stored deadline is due, but at least 0. */

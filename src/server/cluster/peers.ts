@@ -250,7 +250,7 @@ export class Peers {
           this.#revertMembersToLog();
           this.#forwardAddressChanges();
           this.forks.poll();
-          this.clocks.poll(this.members.voters);
+          this.clocks.poll();
           this.#links.flush();
           this.updateLevelAndZones();
         },

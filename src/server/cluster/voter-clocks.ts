@@ -8,7 +8,7 @@ import type { TimeOfDayBounds } from '../../kv/contract/request.ts';
 import { isPlausibleTimeOfDay } from '../../kv/index.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { highestQuorumValue, isQuorum } from '../../raft/members/quorum.ts';
+import { highestQuorumValue } from '../../raft/members/quorum.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 interface VoterClocksParts {
@@ -36,7 +36,9 @@ export class VoterClocks {
   readonly #parts: VoterClocksParts;
   /** The last request to each connected peer. */
   readonly #requests = new Map<MemberId, ClockRequest>();
+  /** A reading outlasts its connection for seconds, so that the last entries before a quorum loss have bounds. */
   readonly #readings = new Map<MemberId, Reading>();
+  #lostAtLastPoll: readonly MemberId[] = [];
 
   constructor(parts: VoterClocksParts) {
     this.#parts = parts;
@@ -51,12 +53,12 @@ export class VoterClocks {
     this.#requests.delete(peer);
   }
 
-  /** Asks all connected peers again, and forgets those that are neither connected nor among `members`. */
-  poll(members: readonly MemberId[]): void {
+  /** Asks all connected peers again, and forgets those that were already disconnected at the last call. */
+  poll(): void {
     for (const peer of this.#requests.keys()) this.#ask(peer);
-    for (const peer of this.#readings.keys()) {
-      if (!this.#requests.has(peer) && !members.includes(peer)) this.#readings.delete(peer);
-    }
+    const lost = [...this.#readings.keys()].filter((peer) => !this.#requests.has(peer));
+    for (const peer of lost) if (this.#lostAtLastPoll.includes(peer)) this.#readings.delete(peer);
+    this.#lostAtLastPoll = lost;
   }
 
   #ask(peer: MemberId): void {
@@ -89,16 +91,10 @@ export class VoterClocks {
     const { self } = this.#parts;
     const ownOffsetMs = this.#ownOffsetMs;
     const own = { minOffsetMs: ownOffsetMs, maxOffsetMs: ownOffsetMs + 1, ownOffsetMs };
-    const plausibleReadingOf = (id: MemberId): Reading | undefined => {
+    const readingOf = (id: MemberId): Reading | undefined => {
       const reading = id === self ? own : this.#readings.get(id);
       return reading !== undefined && isPlausibleTimeOfDay(now + reading.minOffsetMs) ? reading : undefined;
     };
-    // An old reading drifts with this node's clock. It counts only while the others are too few, so that the
-    // last entries before a quorum loss have bounds.
-    const isFresh = (id: MemberId): boolean => id === self || this.#requests.has(id);
-    const hasFreshQuorum = isQuorum(membership, (id) => isFresh(id) && plausibleReadingOf(id) !== undefined);
-    const readingOf = (id: MemberId): Reading | undefined =>
-      isFresh(id) || !hasFreshQuorum ? plausibleReadingOf(id) : undefined;
     const minOffsetMs = highestQuorumValue(membership, (id) => readingOf(id)?.minOffsetMs ?? -Infinity);
     if (!Number.isFinite(minOffsetMs)) return null;
     const maxOffsetMs = -highestQuorumValue(membership, (id) => {

@@ -136,18 +136,16 @@ describe('an outage', () => {
 
   // Guarantees: TTL-5
   test.each([
-    [5_000, 55_000],
-    [undefined, 60_000],
-  ])('is not subtracted again after a restore with the age %s', (ageMs, remainingMs) => {
+    [{ ageMs: 5_000 }, [55_000, 55_000]],
+    [{ ageMs: 5_000, preserveTtls: true }, [60_000, 60_000]],
+    [{}, [60_000, 55_000]],
+  ])('is not subtracted again after a restore with %j', (options, remainingMs) => {
     const store = new TimedStore();
     store.append(0, newLeader(at(0)), expiring('k', 60_000), pushAt(NOON + 60_000));
-    store.machine.beginNewCluster({ ...BEGINNING, ageMs });
+    store.machine.beginNewCluster({ ...BEGINNING, ...options });
     const restored = store.throughSnapshot();
     restored.append(0, newLeader(at(5_000)));
-    expect([restored.get('k')?.remainingMs, ...restored.remainingIn('delayed')]).toEqual([
-      remainingMs,
-      remainingMs,
-    ]);
+    expect([restored.get('k')?.remainingMs, ...restored.remainingIn('delayed')]).toEqual(remainingMs);
   });
 });
 
@@ -175,8 +173,8 @@ describe('a job with runAt', () => {
   test('is not moved by bounds that a wrong clock has widened, and follows clocks that are corrected', () => {
     const store = new TimedStore();
     store.append(0, newLeader(at(0)), pushAt(NOON + 8_000));
-    store.append(100, sameLeader(at(-3_600_000, 3_600_000)));
-    expect(store.remainingIn('delayed')).toEqual([7_900]);
+    store.append(100, sameLeader(at(-3_600_000, 3_600_000), 700));
+    expect(store.remainingIn('delayed')).toEqual([7_200]);
     store.append(100, sameLeader(at(-1_000)));
     expect(store.remainingIn('delayed')).toEqual([9_000]);
   });
@@ -186,6 +184,7 @@ describe('a job with runAt', () => {
     ['while the time of day is unknown', newLeader(null)],
   ])('has the delay that its client has computed %s', (_, realTime) => {
     const store = new TimedStore();
+    store.append(0, realTime && newLeader(at(0)));
     store.append(0, realTime, pushAt(NOON + 8_000, 500));
     expect(store.remainingIn('delayed')).toEqual([501]);
   });

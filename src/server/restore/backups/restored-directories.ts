@@ -81,7 +81,8 @@ export async function restoreIntoDirectories(
   };
   const ageMs = computeBackupAge(restore.manifest.stateAtMs, restore.timeOfDayMs);
   const due = machine.beginNewCluster({
-    ageMs: restore.preserveTtls === true ? undefined : ageMs,
+    ageMs,
+    preserveTtls: restore.preserveTtls,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
     clusterId,
   });

@@ -73,15 +73,15 @@ test.each([
   expect(node.errors).toEqual(errors);
 });
 
-test('the reading of a lost peer counts only while no majority is connected', () => {
+test('the reading of a lost peer counts until the second poll, because its clock may change unseen', () => {
   const node = new Node();
   node.connect(N2, HOUR_MS);
   node.connect(N3);
   node.clocks.linkDown(N3);
-  expect(node.errors).toEqual([0, HOUR_MS + 6]);
-  node.clocks.linkDown(N2);
-  node.clocks.poll([N1, N2, N3]);
+  node.clocks.poll();
   expect(node.errors).toEqual([0, 6]);
+  node.clocks.poll();
+  expect(node.errors).toEqual([0, HOUR_MS + 6]);
 });
 
 test('the upper bound holds after the host has slept, which stops its monotonic clock', () => {
@@ -96,7 +96,7 @@ test('a response to an earlier request is ignored, because its delay is unknown'
   const node = new Node();
   node.clocks.linkUp(N2);
   node.now = 3_000;
-  node.clocks.poll([N1, N2, N3]);
+  node.clocks.poll();
   node.clocks.receive(N2, { type: 'clockResponse', sentAt: 0, timeOfDayMs: NOON });
   expect(node.errors).toBeNull();
 });
