@@ -379,4 +379,13 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     found: 'the checker overlooked that a recovered cluster had the log of a node that gave up its data',
   },
+  {
+    seed: 1,
+    minutes: 0.5,
+    size: 1,
+    load: 'light',
+    expiry: 'often',
+    kinds: ['clock-jump', 'growth'],
+    found: 'a single voter subtracted a jump of its monotonic clock from all TTLs',
+  },
 ];

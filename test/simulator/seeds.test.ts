@@ -35,6 +35,8 @@ const EDGES = [
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
   ...jobs(11, 1, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] }),
   ...jobs(4_701, 1, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
+  ...jobs(4_801, 1, { minutes: 0.5, load: 'light', kinds: ['outages'] }),
+  ...jobs(4_901, 4, { minutes: 1.5, load: 'light', kinds: ['other-version', 'wrong-clock', 'slow-disk'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
@@ -59,6 +61,10 @@ const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'exp
 const MINORITY = jobs(2, 4, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] });
 /** Frozen and sleeping clients. */
 const PAUSES = jobs(2, 6, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] });
+/** Deadlines through outages, with correct and with wrong clocks. */
+const OUTAGES = jobs(1, 16, { minutes: 0.5, load: 'light', kinds: ['outages'] });
+/** Queues, of which about half are upgraded from version 0.3. */
+const QUEUES = jobs(1, 3, { minutes: 0.5, load: 'light', kinds: ['queue'] });
 /** Writes that are not awaited, through gaps and faults. */
 const ORDER = jobs(1, 6, { minutes: 0.5, load: 'light', kinds: ['write-order'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
@@ -208,6 +214,21 @@ test('writes that are not awaited meet every kind of gap and fault', LONG, async
     ),
     'ordered writes resolved as applied',
     'ordered writes resolved as not-applied',
+  ];
+  expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+});
+
+test('deadlines meet every kind of outage, and queues an upgrade with rollbacks', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...OUTAGES, ...QUEUES)) tally.add(result);
+  const expected = [
+    ...['full stop', 'quorum loss', 'partition', 'freeze'].map(
+      (outage) => `deadlines kept through a ${outage}`,
+    ),
+    'outages with wrong clocks',
+    'jobs started at their runAt',
+    'upgrades with a queue',
+    'rollbacks with a queue',
   ];
   expect(expected.filter((situation) => !tally.situations.has(situation))).toEqual([]);
 });

@@ -5,9 +5,10 @@
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedLog, History } from '../../simulator/linearizability/index.ts';
 import { checkLinearizability } from '../../simulator/linearizability/index.ts';
+import { beginEntry } from '../../simulator/model/clocks.ts';
 import { DEFAULT_CONTEXT } from '../../simulator/model/operation-model.ts';
 import { stepRequest } from '../../simulator/model/requests.ts';
-import { advanceTime, EMPTY_STATE } from '../../simulator/model/state.ts';
+import { EMPTY_STATE } from '../../simulator/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
 export function verifyHistory(history: History, log: CommittedLog): readonly string[] {
@@ -49,8 +50,9 @@ function durability(history: History, log: CommittedLog): readonly string[] {
 /** Follows the log's own rule: repeated writes of a session do not count. */
 function doneIn(log: CommittedLog): readonly Operation[] {
   let state = EMPTY_STATE;
-  return log.flatMap(({ requests, clusterTimeMs, index, term }) => {
-    state = advanceTime(state, clusterTimeMs);
+  return log.flatMap((entry) => {
+    const { index, term, requests } = entry;
+    state = beginEntry(state, entry);
     return requests.flatMap((request, ordinal) => {
       const done = stepRequest(state, request, { ...DEFAULT_CONTEXT, index, term, ordinal });
       ({ state } = done);

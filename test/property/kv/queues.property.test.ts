@@ -1,7 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine, type Operation, StateRestorer, type TxnStep } from '../../../src/kv/index.ts';
+import {
+  createStateMachine,
+  type Operation,
+  type StateMachine,
+  StateRestorer,
+  type TxnStep,
+} from '../../../src/kv/index.ts';
 import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
 import { WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
@@ -9,10 +15,18 @@ import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
 import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
 import { between, bytes, one, request, text } from '../../unit/kv/store.ts';
+import { anyInterval, type Interval, START_MS, Stamper, UNEVENTFUL } from './real-time.ts';
 import { Reference } from './reference.ts';
 
 /** An operation that depends on the state, so that it names jobs that exist. */
 type Draw<T = Operation> = (state: ModelState) => T;
+
+interface Step {
+  readonly draw: Draw;
+  readonly interval: Interval;
+  /** What replaces the state machine before the entry: its snapshot, or a new cluster from its backup. */
+  readonly restart?: 'snapshot' | { readonly ageMs: number | undefined } | null;
+}
 
 const LEASES = [1n, 2n, 3n];
 const PLAIN = { conditions: [], returnPrevious: false };
@@ -42,6 +56,21 @@ const anyPush = fc
     dedupId: fc.constantFrom('', '', 'x').map(bytes),
   })
   .map((fields) => () => push({ ...fields, dedupMs: 300 }));
+
+/** The times are multiples of 200 ms, so that jobs share them, and some have passed at the push. */
+const anyRunAtPush = fc.tuple(fc.constantFrom(-1, 0, 0, 1, 2, 30), fc.constantFrom(0, 150)).map(
+  ([steps, delayMs]): Draw<Operation & TxnStep> =>
+    ({ clocks }) => {
+      const runAtMs = 200 * (Math.floor((clocks.timeOfDayMs ?? START_MS) / 200) + steps);
+      return push({ settings: bytes(JSON.stringify({ backoffMs: 9, runAtMs })), delayMs });
+    },
+);
+
+const anyRestart = fc.oneof(
+  { weight: 30, arbitrary: fc.constant(null) },
+  fc.constant('snapshot' as const),
+  fc.record({ ageMs: fc.constantFrom(undefined, undefined, 0, 250, 9_000) }),
+);
 
 const anyTake = fc
   .tuple(
@@ -94,9 +123,10 @@ const anyCorruption = fc
       },
   );
 
-function anyHistory(write: fc.Arbitrary<Draw<Operation & TxnStep>>): fc.Arbitrary<readonly Draw[]> {
+function anyHistory(write: fc.Arbitrary<Draw<Operation & TxnStep>>): fc.Arbitrary<readonly Step[]> {
   const anyDraw: fc.Arbitrary<Draw> = fc.oneof(
     { weight: 2, arbitrary: write },
+    { weight: 2, arbitrary: anyRunAtPush },
     { weight: 6, arbitrary: anyTake },
     fc.array(write, { maxLength: 3 }).map(
       (steps): Draw =>
@@ -116,7 +146,8 @@ function anyHistory(write: fc.Arbitrary<Draw<Operation & TxnStep>>): fc.Arbitrar
       job: bytes(idsIn(state, 'dead')[0] ?? ''),
     })),
   );
-  return fc.array(anyDraw, { maxLength: 60, size: 'max' });
+  const anyStep = fc.record({ draw: anyDraw, interval: anyInterval, restart: anyRestart });
+  return fc.array(anyStep, { maxLength: 60, size: 'max' });
 }
 
 /** Only the state machine has `remainingMs`, and uses Buffers. */
@@ -127,22 +158,47 @@ function comparable(part: unknown): unknown {
   return Object.fromEntries(fields.map(([name, each]) => [name, comparable(each)]));
 }
 
-function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => void, leases = LEASES): void {
-  const machine = createStateMachine();
+function compareWithModel(steps: readonly Step[], check: (state: ModelState) => void, leases = LEASES): void {
+  let machine = createStateMachine();
   const model = new Reference();
-  for (const [at, draw] of draws.entries()) {
-    const grants = leases.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
-    const operations = [...grants, draw(model.state)];
-    const responses = machine.apply(at + 1, 100 * at, operations.map(request));
-    expect(comparable(responses)).toEqual(comparable(model.apply(100 * at, operations)));
+  const stamper = new Stamper();
+  const apply = (operations: readonly Operation[], interval: Interval): void => {
+    const batch = {
+      ...stamper.stamp(machine.clusterTimeMs + 100, interval),
+      requests: operations.map(request),
+    };
+    const responses = machine.applyBatch({ index: machine.appliedIndex + 1, term: 0 }, batch);
+    expect(comparable(responses)).toEqual(comparable(model.applyBatch(batch)));
+  };
+  const grants = leases.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
+  apply(grants, UNEVENTFUL);
+  for (const { draw, interval, restart } of steps) {
+    if (restart === 'snapshot') {
+      machine = fromSnapshot(machine);
+    } else if (restart) {
+      const revision = machine.revision + 1_000;
+      machine.beginNewCluster({ revision, clusterId: '0', ageMs: restart.ageMs });
+      model.restore(revision, restart.ageMs);
+      // No worker can use a lease from a backup.
+      apply(
+        leases.map((id) => ({ type: 'leaseRevoke', id })),
+        interval,
+      );
+    }
+    apply([...grants, draw(model.state)], interval);
     check(model.state);
   }
-  expect(machine.digest()).toBe(model.digest());
+  expect(fromSnapshot(machine).digest()).toBe(model.digest());
   const changes = model.changesFrom(0).map(({ revision, key }) => `${revision} ${key}`);
   expect(changes, 'a revision changes each key once').toEqual([...new Set(changes)]);
+}
+
+function fromSnapshot(machine: StateMachine): StateMachine {
   const restorer = new StateRestorer();
   for (const row of [...machine.capture().pages()].flat()) restorer.add(row);
-  expect(restorer.finish().digest()).toBe(machine.digest());
+  const restored = restorer.finish();
+  expect(restored.digest()).toBe(machine.digest());
+  return restored;
 }
 
 function checkQueue(state: ModelState): void {
@@ -183,8 +239,10 @@ test('bursts of jobs are shared as in the reference model, also among more worke
       });
     });
     const anyDraw = fc.oneof(anyBurst, { weight: 5, arbitrary: fc.constantFrom(...leases).map(takeBy) });
-    return fc.array(anyDraw, { maxLength: 20, size: 'max' }).map((draws) => {
-      return { leases, draws: [...leases.map(takeBy), ...draws] };
+    const firstTakes = leases.map((lease) => ({ draw: takeBy(lease), interval: UNEVENTFUL }));
+    const anyStep = fc.record({ draw: anyDraw, interval: anyInterval });
+    return fc.array(anyStep, { maxLength: 20, size: 'max' }).map((steps) => {
+      return { leases, draws: [...firstTakes, ...steps] };
     });
   });
   await fc.assert(

@@ -1,7 +1,8 @@
 /** A state machine with its log, which can be replayed on other machines. */
+
 import * as fc from 'fast-check';
 
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import type { CommittedBatch, CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import {
   createStateMachine,
@@ -11,6 +12,7 @@ import {
 } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyOperationWithExpiry, LEASES } from './arbitraries.ts';
+import { anyInterval, type Interval, Stamper, UNEVENTFUL } from './real-time.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 
 /** Small limits, so that some sessions and some of their requests are rejected. */
@@ -23,7 +25,7 @@ export const LIMITS: StateLimits = {
 };
 
 const TERM = 1;
-const NOTHING = { clusterTimeMs: 0, requests: [] };
+const NOTHING: CommittedBatch = { rules: '0.3', clusterTimeMs: 0, requests: [] };
 
 export type Turn =
   | ({ readonly type: 'entry' } & (typeof anyEntry extends fc.Arbitrary<infer Entry> ? Entry : never))
@@ -31,7 +33,7 @@ export type Turn =
   | { readonly type: 'compact'; readonly back: number }
   | { readonly type: 'cleanUp'; readonly maxEvents: number }
   /** Requests without a session. */
-  | { readonly type: 'operations'; readonly operations: readonly Operation[] };
+  | { readonly type: 'operations'; readonly operations: readonly Operation[]; readonly interval?: Interval };
 
 const anyTurn: fc.Arbitrary<Turn> = fc.oneof(
   { weight: 4, arbitrary: anyEntry.map((entry) => ({ type: 'entry', ...entry }) as const) },
@@ -39,6 +41,7 @@ const anyTurn: fc.Arbitrary<Turn> = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       type: fc.constant('operations'),
+      interval: anyInterval,
       operations: fc.array(anyOperationWithExpiry, { minLength: 1, maxLength: 12 }),
     }),
   },
@@ -48,8 +51,7 @@ const anyTurn: fc.Arbitrary<Turn> = fc.oneof(
 export const anyTurns = fc.array(anyTurn, { maxLength: 25 });
 
 interface Logged {
-  readonly clusterTimeMs: number;
-  readonly requests: readonly CommittedRequest[];
+  readonly batch: CommittedBatch;
   /** The responses to the requests, and the digest after the entry. */
   readonly responses: readonly OperationResponse[];
   readonly digest: string;
@@ -63,6 +65,7 @@ export class RecordedLog {
   readonly machine = createStateMachine(LIMITS);
   readonly #entries: Logged[] = [];
   readonly #opened: bigint[] = [];
+  readonly #stamper = new Stamper();
   #clusterTimeMs = 0;
 
   /** Creates the leases first. Otherwise most puts with a lease would be rejected. */
@@ -81,20 +84,20 @@ export class RecordedLog {
       return;
     }
     if (turn.type === 'operations') {
-      this.#append(turn.operations.map(request));
+      this.#append(turn.operations.map(request), turn.interval);
       return;
     }
     this.#clusterTimeMs += turn.passedMs;
     this.#append(turn.steps.map((step) => requestOf(step, this.#opened)));
   }
 
-  #append(requests: readonly CommittedRequest[]): void {
-    const clusterTimeMs = this.#clusterTimeMs;
-    const responses = this.machine.apply(this.#entries.length + 1, clusterTimeMs, requests, TERM);
+  #append(requests: readonly CommittedRequest[], interval = UNEVENTFUL): void {
+    const batch = { ...this.#stamper.stamp(this.#clusterTimeMs, interval), requests };
+    const responses = this.machine.applyBatch({ index: this.#entries.length + 1, term: TERM }, batch);
     for (const response of responses) {
       if (response.type === 'sessionOpen') this.#opened.push(response.session);
     }
-    this.#entries.push({ clusterTimeMs, requests, responses, digest: this.machine.digest() });
+    this.#entries.push({ batch, responses, digest: this.machine.digest() });
   }
 
   /**
@@ -102,19 +105,16 @@ export class RecordedLog {
    * digests.
    */
   replay(machine: StateMachine, through = this.#entries.length): EntryResult[] {
-    return this.#entries.slice(machine.appliedIndex, through).map(({ clusterTimeMs, requests }) => {
-      const responses = machine.apply(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
+    return this.#entries.slice(machine.appliedIndex, through).map(({ batch }) => {
+      const responses = machine.applyBatch({ index: machine.appliedIndex + 1, term: TERM }, batch);
       return { responses, digest: machine.digest() };
     });
   }
 
   /** Begins the next entry without any queries in between. The responses are added while it continues. */
   beginNext(machine: StateMachine): readonly OperationResponse[] {
-    const { clusterTimeMs, requests } = this.#entries[machine.appliedIndex] ?? NOTHING;
-    return machine.begin(
-      { index: machine.appliedIndex + 1, term: TERM },
-      { rules: '0.4', clusterTimeMs, requests },
-    );
+    const batch = this.#entries[machine.appliedIndex]?.batch ?? NOTHING;
+    return machine.begin({ index: machine.appliedIndex + 1, term: TERM }, batch);
   }
 
   /** Returns the responses and digests of the recorded machine after `index`. */

@@ -11,25 +11,28 @@ import type {
   OperationResponse,
   Revision,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import type { CommittedBatch, CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { CanonicalEncoder } from '../../../src/kv/digest/canonical-encoder.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
 import {
   FenceHasher,
+  hashClocks,
   hashPrincipal,
   hashScalars,
   LeaseHasher,
   RecordHasher,
   SessionHasher,
 } from '../../../src/kv/digest/state-hash.ts';
+import { withClientDeadlines } from '../../simulator/model/clocks.ts';
 import type { ModelSessionLimits } from '../../simulator/model/operation-model.ts';
 import { DEFAULT_CONTEXT } from '../../simulator/model/operation-model.ts';
-import { stepRequest } from '../../simulator/model/requests.ts';
+import { stepEntry } from '../../simulator/model/requests.ts';
+import { restoreBackup } from '../../simulator/model/restore.ts';
 import type { KeyChange, ModelState } from '../../simulator/model/state.ts';
 import {
-  advanceTime,
   EMPTY_STATE,
   findRecord,
+  NO_CLOCKS,
   recordsAt,
   recordsInRange,
   textToBytes,
@@ -40,6 +43,7 @@ export class Reference {
   state: ModelState = EMPTY_STATE;
   readonly #limits: ModelSessionLimits;
   #index = 0;
+  #firstRevision = 1;
 
   constructor(limits = DEFAULT_CONTEXT.limits) {
     this.#limits = limits;
@@ -59,26 +63,28 @@ export class Reference {
     requests: readonly CommittedRequest[],
     term: number,
   ): OperationResponse[] {
+    return this.applyBatch({ rules: '0.4', clusterTimeMs, requests }, term);
+  }
+
+  applyBatch(batch: CommittedBatch, term = 0): OperationResponse[] {
     this.#index += 1;
-    this.state = advanceTime(this.state, clusterTimeMs);
-    return requests.map((each, ordinal) => {
-      const { state, response } = stepRequest(this.state, each, {
-        index: this.#index,
-        term,
-        ordinal,
-        limits: this.#limits,
-      });
-      this.state = state;
-      return response;
-    });
+    const { state, responses } = stepEntry(this.state, { index: this.#index, term }, batch, this.#limits);
+    this.state = state;
+    return responses;
+  }
+
+  /** Continues as a restored cluster whose ID is 0. */
+  restore(revision: Revision, ageMs: number | undefined): void {
+    this.state = restoreBackup(this.state, revision, ageMs);
+    this.#firstRevision = revision;
   }
 
   get(key: Bytes, revision = this.state.revision): KvRecord | null {
-    return findRecord(recordsAt(this.state, revision), key);
+    return withClientDeadlines(this.state.clocks, findRecord(recordsAt(this.state, revision), key));
   }
 
   within(range: KeyRange, revision = this.state.revision): KvRecord[] {
-    return recordsInRange(recordsAt(this.state, revision), range);
+    return withClientDeadlines(this.state.clocks, recordsInRange(recordsAt(this.state, revision), range));
   }
 
   /** Returns all changes from this revision on, the oldest first. */
@@ -107,8 +113,19 @@ export class Reference {
       digest.add(new FenceHasher().hash(textToBytes(prefix), textToBytes(waitQueue), node));
     }
     this.#addSessions(digest);
-    digest.add(hashScalars(revision, clusterTimeMs, compactRevision, { revision: 1, idOffset: 0n }));
+    this.#addClocks(digest);
+    digest.add(
+      hashScalars(revision, clusterTimeMs, compactRevision, { revision: this.#firstRevision, idOffset: 0n }),
+    );
     return digest.toHex();
+  }
+
+  #addClocks(digest: SetDigest): void {
+    const { clocks } = this.state;
+    if (clocks === NO_CLOCKS) return;
+    const timeOfDayMs = clocks.timeOfDayMs ?? 0;
+    const latestTimeOfDayMs = clocks.latestTimeOfDayMs ?? 0;
+    digest.add(hashClocks({ type: 'clocks', ...clocks, timeOfDayMs, latestTimeOfDayMs }));
   }
 
   #addChanges(digest: SetDigest): void {

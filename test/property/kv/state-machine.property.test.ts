@@ -23,10 +23,12 @@ import {
   anyScan,
   anyTimelessOperation,
 } from './arbitraries.ts';
+import { anyInterval, Stamper } from './real-time.ts';
 import { Reference } from './reference.ts';
 
 const anyEntry = fc.record({
   clusterTimeMs: fc.nat({ max: 50 }),
+  interval: anyInterval,
   operations: fc.array(anyOperationWithExpiry, { maxLength: 6 }),
 });
 const anyHistory = fc.array(anyEntry, { maxLength: 30 });
@@ -66,11 +68,11 @@ test('any operations give the same responses, records and digest as the referenc
     fc.property(anyHistory, (entries) => {
       const machine = createStateMachine();
       const model = new Reference();
-      for (const [i, { clusterTimeMs, operations }] of entries.entries()) {
-        const responses = machine.apply(i + 1, clusterTimeMs, requests(operations));
-        expect(responses).toEqual(
-          withTimeLeft(model.apply(clusterTimeMs, operations), machine.clusterTimeMs),
-        );
+      const stamper = new Stamper();
+      for (const [i, { clusterTimeMs, interval, operations }] of entries.entries()) {
+        const batch = { ...stamper.stamp(clusterTimeMs, interval), requests: requests(operations) };
+        const responses = machine.applyBatch({ index: i + 1, term: 0 }, batch);
+        expect(responses).toEqual(withTimeLeft(model.applyBatch(batch), machine.clusterTimeMs));
         const { revision, records } = model.state;
         expect(machine).toMatchObject({ appliedIndex: i + 1, revision, keyCount: records.size });
         expect(machine.clusterTimeMs).toBe(model.state.clusterTimeMs);
@@ -78,7 +80,7 @@ test('any operations give the same responses, records and digest as the referenc
           withTimeLeft(model.within(ALL), machine.clusterTimeMs),
         );
         const deadlines = model.within(ALL).flatMap(({ deadlineMs }) => deadlineMs ?? []);
-        expect([machine.expiringKeyCount, machine.earliestKeyDeadlineMs]).toEqual([
+        expect([machine.expiringKeyCount, Math.max(0, machine.earliestKeyDeadlineMs)]).toEqual([
           deadlines.length,
           Math.min(...deadlines),
         ]);

@@ -14,6 +14,8 @@ const TIMING = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutM
 class PlacedCluster extends LinkedCluster {
   /** The target of each leadership transfer, by the term in which it began. */
   readonly transfers = new Map<number, string>();
+  /** The nodes that have begun a transfer. */
+  readonly transferSources = new Set<string>();
 
   static async start(layout: string, voters: string, leader: string): Promise<PlacedCluster> {
     const cluster = new PlacedCluster(1, layout.length, {
@@ -29,6 +31,7 @@ class PlacedCluster extends LinkedCluster {
     await cluster.run(3_000);
     cluster.setRoundTrip(80);
     cluster.transfers.clear();
+    cluster.transferSources.clear();
     return cluster;
   }
 
@@ -52,6 +55,7 @@ class PlacedCluster extends LinkedCluster {
       return;
     }
     this.transfers.set(seen.status.term, nodeNameOf(seen.status.transferTarget));
+    this.transferSources.add(nodeNameOf(seen.node));
   }
 
   heal(): void {
@@ -119,7 +123,10 @@ test('a new leader offers nothing to a preferred voter that is connected but can
   await cluster.put([{ key: 'missed', value: Buffer.from('x') }]);
   leader?.crash('kill');
   await cluster.run(3_000);
-  expect([cluster.leaderZone, ...cluster.transfers.values()]).toEqual(['b']);
+  expect(cluster.leaderZone).toBe('b');
+  // n5 in zone c may win the election, and must then transfer leadership to zone b.
+  expect([...cluster.transferSources].filter((source) => source !== 'n5')).toEqual([]);
+  expect([...cluster.transfers.values()].filter((target) => ['n1', 'n2'].includes(target))).toEqual([]);
 });
 
 test.for(['crashes', 'stalls', 'is partitioned'] as const)(

@@ -112,7 +112,7 @@ function createSimCommand(): Command {
     )
     .option(
       '--expiry <WHEN>',
-      'whether some clients write keys with a TTL: often or never; default never',
+      'whether some clients write keys with a TTL: often or never; default: often with wrong-clock or other-version, else never',
       choiceParser('often', 'never'),
     )
     .option('--faults <KINDS>', 'comma-separated fault types; default all', parseList)

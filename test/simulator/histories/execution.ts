@@ -251,7 +251,7 @@ function execute(program: readonly Step[], leases: readonly bigint[] = []): Exec
     if (step.type === 'write') return [write(leader, log, own, step.operation, step.delivery)];
     if (step.type === 'read') return [read(leader, own, step.query, 'linearizable')];
     for (const entry of log.slice(replica.appliedIndex, replica.appliedIndex + step.catchUp)) {
-      replica.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term);
+      replica.applyBatch(entry, entry);
     }
     return [read(replica, own, step.query, 'local')];
   });
@@ -281,9 +281,15 @@ function apply(machine: StateMachine, log: CommittedEntry[], operation: Operatio
     principal: 'node',
     operation,
   };
-  const entry = { index: log.length + 1, term: TERM, clusterTimeMs: log.length, requests: [request] };
+  const entry = {
+    index: log.length + 1,
+    term: TERM,
+    rules: '0.4' as const,
+    clusterTimeMs: log.length,
+    requests: [request],
+  };
   log.push(entry);
-  return machine.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term)[0] ?? null;
+  return machine.applyBatch(entry, entry)[0] ?? null;
 }
 
 function read(

@@ -75,6 +75,7 @@ function parseLog(text: string): CommittedEntry[] {
     return {
       index: Number(index ?? at + 1),
       term: Number(term ?? 1),
+      rules: '0.4',
       clusterTimeMs: at,
       requests: [request],
     };

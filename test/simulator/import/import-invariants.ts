@@ -8,9 +8,10 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import type { Entry, LogIndex, MemberId } from '../../../src/raft/index.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
+import { beginEntry } from '../model/clocks.ts';
 import { DEFAULT_CONTEXT } from '../model/operation-model.ts';
 import { step } from '../model/operations.ts';
-import { advanceTime, bytesToText, EMPTY_STATE, type ModelState } from '../model/state.ts';
+import { bytesToText, EMPTY_STATE, type ModelState } from '../model/state.ts';
 import { getQuery } from '../workload/requests/keys.ts';
 
 export const IMPORT_TEST_KEYS: readonly string[] = Array.from({ length: 40 }, (_, number) => `k${number}`);
@@ -90,10 +91,10 @@ export class ImportInvariants {
 
 function applied(before: ModelState, entry: Entry): ModelState {
   if (entry.kind !== 'command') return before;
-  const { clusterTimeMs, requests } = decodeEnvelope(entry.data);
+  const batch = decodeEnvelope(entry.data);
   const context = { ...DEFAULT_CONTEXT, index: entry.index, term: entry.term };
-  let state = advanceTime(before, clusterTimeMs);
-  for (const { operation } of requests) ({ state } = step(state, operation, context));
+  let state = beginEntry(before, batch);
+  for (const { operation } of batch.requests) ({ state } = step(state, operation, context));
   return state;
 }
 

@@ -18,6 +18,7 @@ import type {
 import type { OperationOf, OpName, WriteName } from '../../../src/ops/index.ts';
 import { isWrite } from '../../../src/ops/index.ts';
 import { expiryWeight } from '../../../src/ops/queues.ts';
+import { clientDeadlineMs, deadlineAfter, dueRecords, withClientDeadlines } from './clocks.ts';
 import { checkFence, FENCE_MODELS, withSequentialKey } from './fences.ts';
 import { IMPORT_MODELS, isImporting } from './imports.ts';
 import { LEASE_MODELS } from './leases.ts';
@@ -78,7 +79,7 @@ const MODEL: OperationModels<OpName> = {
       if (lease !== NO_LEASE && !before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
       const value = given === 'keep' ? current?.value : given;
       if (value === undefined) return { code: 'CONFLICT', current };
-      const deadlineMs = ttlMs === 'keep' ? current?.deadlineMs : deadlineAfter(before, ttlMs);
+      const deadlineMs = ttlMs === 'keep' ? current?.deadlineMs : deadlineOfTtl(before, key, ttlMs);
       const state = withRecord(before, key, value, lease, deadlineMs);
       return {
         state,
@@ -154,11 +155,16 @@ const MODEL: OperationModels<OpName> = {
       const value = number + by;
       if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
       const isMutation = current === null || by !== 0n;
-      const deadlineMs = current === null ? deadlineAfter(before, ttlMs) : current.deadlineMs;
+      const deadlineMs = current === null ? deadlineOfTtl(before, key, ttlMs) : current.deadlineMs;
       const state = isMutation
         ? withRecord(before, key, textToBytes(String(value)), current?.lease ?? NO_LEASE, deadlineMs)
         : before;
-      const left = deadlineMs !== undefined && { remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
+      const left = deadlineMs !== undefined && {
+        remainingMs: Math.max(
+          0,
+          clientDeadlineMs(state.clocks, bytesToText(key), deadlineMs) - state.clusterTimeMs,
+        ),
+      };
       return { state, response: { type: 'increment', revision: state.revision, value, ...left } };
     },
     workload: [
@@ -187,17 +193,12 @@ const MODEL: OperationModels<OpName> = {
 
   keyExpire: {
     step(before, { limit }) {
-      const all = before.records.values();
       let weight = 0;
-      // The sort is stable, so records with equal deadlines stay in the order of their keys.
-      const due = all
-        .filter(({ deadlineMs = Infinity }) => deadlineMs <= before.clusterTimeMs)
-        .toSorted((a, b) => (a.deadlineMs ?? 0) - (b.deadlineMs ?? 0))
-        .filter(({ key }) => {
-          const hasRoom = weight < limit;
-          weight += expiryWeight(bytesToText(key));
-          return hasRoom;
-        });
+      const due = dueRecords(before).filter(({ key }) => {
+        const hasRoom = weight < limit;
+        weight += expiryWeight(bytesToText(key));
+        return hasRoom;
+      });
       const state = withoutExpiredRecords(before, due);
       return { state, response: { type: 'keyExpire', revision: state.revision, deleted: due.length } };
     },
@@ -232,7 +233,8 @@ export function step(state: ModelState, operation: Operation, context: StepConte
   const result = isWrite(operation)
     ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)
     : applyOperationModel(state, operation.type, operation, context);
-  return 'code' in result ? failureOutcome(state, result) : result;
+  const outcome = 'code' in result ? failureOutcome(state, result) : result;
+  return { state: outcome.state, response: withClientDeadlines(state.clocks, outcome.response) };
 }
 
 export function failureOutcome(state: ModelState, failure: Failure): StepOutcome {
@@ -262,8 +264,8 @@ export function writeGeneratorsFor(on: WriteGenerator['on']): readonly WriteGene
   return all.filter((generator) => generator.on === on);
 }
 
-function deadlineAfter({ clusterTimeMs }: ModelState, ttlMs: number | undefined): number | undefined {
-  return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
+function deadlineOfTtl(state: ModelState, key: Bytes, ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined ? undefined : deadlineAfter(state, bytesToText(key), ttlMs);
 }
 
 function generatePut(

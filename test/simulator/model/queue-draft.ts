@@ -2,6 +2,7 @@
  * The moves of jobs in the reference model. It shares only the format of the records, and the position of a
  * sample of workers, with the state machine.
  */
+
 import { sampleOffset } from '../../../src/kv/queues/load-balancing.ts';
 import {
   ABANDONED_ERROR,
@@ -18,6 +19,7 @@ import {
 } from '../../../src/ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE, WAKE_TIMEOUT_MS, WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import type { Bytes, KvRecord } from '../../../src/ops/records.ts';
+import { clientDeadlineMs, deadlineAfter, TIME_OF_DAY_MARK } from './clocks.ts';
 import {
   bytesToText,
   type ModelState,
@@ -82,10 +84,34 @@ export class QueueDraft {
   }
 
   schedule(queue: string, id: string, job: JobState, delayMs: number): void {
-    const dueAtMs = this.#state.clusterTimeMs + (delayMs > 0 ? delayMs + 1 : 0);
-    const value = jsonBytes({ ...job, dueAtMs });
-    if (delayMs > 0) return this.create(`${queue}delayed/${id}`, value, NO_LEASE, dueAtMs);
-    this.enqueue(queue, id, { ...job, dueAtMs });
+    if (delayMs === 0) return this.enqueue(queue, id, { ...job, dueAtMs: this.#state.clusterTimeMs });
+    const key = `${queue}delayed/${id}`;
+    this.#delay(key, job, deadlineAfter(this.#state, key, delayMs + 1));
+  }
+
+  /** Schedules a job for a time of day. If that has come, the job still waits for earlier ones that are due. */
+  scheduleAt(queue: string, id: string, job: JobState, runAtMs: number): void {
+    const { clocks, clusterTimeMs, records } = this.#state;
+    const key = `${queue}delayed/${id}`;
+    const own = TIME_OF_DAY_MARK + runAtMs;
+    const mustWait =
+      clientDeadlineMs(clocks, key, own) > clusterTimeMs ||
+      records.values().some(({ deadlineMs = 0 }) => TIME_OF_DAY_MARK <= deadlineMs && deadlineMs <= own);
+    if (mustWait) this.#delay(key, job, own);
+    else this.schedule(queue, id, job, 0);
+  }
+
+  #delay(key: string, job: JobState, deadlineMs: number): void {
+    const dueAtMs = clientDeadlineMs(this.#state.clocks, key, deadlineMs);
+    this.create(key, jsonBytes({ ...job, dueAtMs }), NO_LEASE, deadlineMs);
+  }
+
+  /** Enqueues a delayed job. If its deadline is not in cluster time, the job gets the time at which it was due. */
+  endDelay(queue: string, id: string): void {
+    const key = `${queue}delayed/${id}`;
+    const deadlineMs = this.get(key)?.deadlineMs ?? 0;
+    const dueAtMs = clientDeadlineMs(this.#state.clocks, key, deadlineMs);
+    this.enqueue(queue, id, dueAtMs === deadlineMs ? this.job(key) : { ...this.job(key), dueAtMs });
   }
 
   enqueue(queue: string, id: string, job: JobState): void {
@@ -160,15 +186,19 @@ export class QueueDraft {
     this.#wakes.set(queue, Math.max(this.#wakes.get(queue) ?? 0, count));
   }
 
-  /** Wakes workers other than `requester`, and returns the new state. */
+  /**
+   * Wakes the longest idle workers other than `requester`, and returns the new state. The rules of 0.3 prefer
+   * those with the fewest jobs.
+   */
   finish(requester?: string): ModelState {
     for (const [queue, wakes] of this.#wakes) {
       if (!this.offersJob(queue)) continue;
       const count = Math.max(wakes, Number(this.offersSuspect(queue)));
       const idleSince = (id: string): number => this.get(`${queue}idle/${id}`)?.createRevision ?? 0;
+      const loadOf = (id: string): number => (this.#state.rules === '0.3' ? this.load(queue, id) : 0);
       const chosen = this.sample(`${queue}idle/`, count - 1 + WORKER_SAMPLE_SIZE)
         .filter((id) => id !== requester)
-        .toSorted((a, b) => this.load(queue, a) - this.load(queue, b) || idleSince(a) - idleSince(b))
+        .toSorted((a, b) => loadOf(a) - loadOf(b) || idleSince(a) - idleSince(b))
         .slice(0, count);
       for (const id of chosen) {
         this.delete(`${queue}idle/${id}`);
@@ -200,7 +230,7 @@ export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecor
     if (dir !== 'running' && dir !== 'delayed') continue;
     if (!draft.hasJob(queue, id)) finished.push([queue, id]);
     else if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
-    else draft.enqueue(queue, id, draft.job(key));
+    else draft.endDelay(queue, id);
   }
   for (const key of keys.toSorted()) if (!handled.has(key)) draft.delete(key);
   for (const [queue, id] of finished) draft.deleteJob(queue, id);

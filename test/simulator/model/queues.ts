@@ -5,6 +5,7 @@ import type { OperationOf, QueueName } from '../../../src/ops/index.ts';
 import {
   type JobState,
   parseJobState,
+  parseRunAtMs,
   parseStoredJobId,
   parseWorkerState,
   storedJobId,
@@ -20,7 +21,7 @@ import type { KvRecord } from '../../../src/ops/records.ts';
 import { recordsByLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
 import { jsonBytes, QueueDraft, utf8Text } from './queue-draft.ts';
-import { bytesToText, NO_LEASE, nextRevision, textToBytes } from './state.ts';
+import { bytesToText, type ModelState, NO_LEASE, nextRevision, textToBytes } from './state.ts';
 
 type Take = OperationOf<'queueTake'>;
 
@@ -43,7 +44,11 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
         .filter((other) => other >= storedJobId(revision, 0) && other < storedJobId(revision + 1, 0)).length;
       const id = storedJobId(revision, ordinal);
       draft.put(`${queue}item/${id}`, value);
-      draft.schedule(queue, id, parseJobState(utf8Text(settings)), delayMs);
+      const job = parseJobState(utf8Text(settings));
+      const knowsTimeOfDay = before.rules === '0.4' && before.clocks.timeOfDayMs !== null;
+      const runAtMs = knowsTimeOfDay ? parseRunAtMs(utf8Text(settings)) : undefined;
+      if (runAtMs === undefined) draft.schedule(queue, id, job, delayMs);
+      else draft.scheduleAt(queue, id, job, runAtMs);
       if (dedup !== null) draft.put(dedup, textToBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
       if (dedup !== null) draft.put(`${queue}dedupId/${id}`, dedupId);
       draft.wake(queue, 0);
@@ -69,7 +74,7 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
       if (isCopy ? lastClaimed.length > request.maxJobs : !isNext) return { code: 'FENCED', current: null };
       const outcome = isCopy
         ? { rejected: [], isBlocked: false }
-        : endAndClaim(draft, queue, request, before.clusterTimeMs);
+        : endAndClaim(draft, queue, request, before);
       const state = draft.finish(workerIdOf(lease));
       const token = draft.get(workerKey)?.modRevision ?? 0;
       const claimed = claimsOf(draft, queue, lease, token);
@@ -120,7 +125,7 @@ function endAndClaim(
   draft: QueueDraft,
   queue: string,
   request: Take,
-  clusterMs: number,
+  { clusterTimeMs: clusterMs, rules }: ModelState,
 ): { readonly rejected: readonly number[]; readonly isBlocked: boolean } {
   const { lease, ends } = request;
   const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesToText(job)}`)?.lease === lease);
@@ -132,7 +137,12 @@ function endAndClaim(
   const dir = chooseDirectory(draft, queue, request, maxJobs);
   const limit = dir === 'suspect' ? Number(request.mayRunAlone) : Math.min(maxJobs, MAX_JOBS_PER_TAKE);
   const offered = draft.ids(`${queue}${dir}/`).slice(0, limit);
-  const share = dir === 'waiting' ? shareOf(draft, queue, workerIdOf(lease), earlier.size - endOf.size) : 1;
+  const share =
+    dir === 'suspect'
+      ? 1
+      : rules === '0.3'
+        ? shareByLoad(draft, queue, workerIdOf(lease), earlier.size - endOf.size)
+        : equalShare(draft, queue, request);
   const candidates = offered.slice(0, share).filter((id) => !endOf.has(id));
   const jobs = claimJobs(draft, queue, candidates, { dir, lease });
   const alone = `${queue}alone/${workerIdOf(lease)}`;
@@ -154,8 +164,8 @@ function endAndClaim(
   const idle = `${queue}idle/${workerIdOf(lease)}`;
   const woken = `${queue}woken/${workerIdOf(lease)}`;
   const wantsMore = jobs.length < maxJobs && dir === 'waiting';
-  const hasLeftJobs = share < offered.length && jobs.length === share;
-  const isOffered = hasLeftJobs ? draft.offersSuspect(queue) : draft.offersJob(queue);
+  const hasItsShare = share < (rules === '0.3' ? offered.length : limit) && jobs.length === share;
+  const isOffered = hasItsShare ? draft.offersSuspect(queue) : draft.offersJob(queue);
   if (wantsMore && !isOffered) draft.create(idle, textToBytes(''), lease);
   else draft.delete(idle);
   draft.wake(queue, Number(jobs.length === 0 && draft.get(woken) !== undefined));
@@ -170,10 +180,24 @@ function endAndClaim(
 }
 
 /**
- * Deals the waiting jobs one by one to the least busy worker, and returns how many `self` gets. It gets the
- * first job, and wins ties.
+ * The share at level 0.4. Deals the waiting jobs in turns to the taker and the woken workers, and returns how
+ * many the taker gets. Its turn comes first if it is woken or new, or if a suspect needs a worker; otherwise last.
  */
-function shareOf(draft: QueueDraft, queue: string, self: string, load: number): number {
+function equalShare(draft: QueueDraft, queue: string, { lease, number }: Take): number {
+  const self = workerIdOf(lease);
+  const woken = draft.ids(`${queue}woken/`);
+  const others = woken.filter((id) => id !== self);
+  if (others.length === 0) return Infinity;
+  const isFirst = woken.includes(self) || number === 1 || draft.offersSuspect(queue);
+  const turns = isFirst ? [self, ...others] : [...others, self];
+  return draft.ids(`${queue}waiting/`).filter((_, at) => turns[at % turns.length] === self).length;
+}
+
+/**
+ * The share at level 0.3. Deals the waiting jobs one by one to the least busy worker, and returns how many
+ * `self` gets. It gets the first job, and wins ties.
+ */
+function shareByLoad(draft: QueueDraft, queue: string, self: string, load: number): number {
   const dirs = [`${queue}idle/`, `${queue}woken/`];
   const sample = dirs.flatMap((dir) => draft.sample(dir, WORKER_SAMPLE_SIZE));
   const loads = sample.filter((id) => id !== self).map((id) => draft.load(queue, id));

@@ -2,9 +2,14 @@
  * Applies a request of the log to the reference model. A request with a session takes effect at most once,
  * and only after its predecessors.
  */
-import type { Failure, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
-import type { StepContext, StepOutcome } from './operation-model.ts';
+import type {
+  Failure,
+  Operation,
+  OperationResponse,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { CommittedBatch, CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { beginEntry } from './clocks.ts';
+import { DEFAULT_CONTEXT, type StepContext, type StepOutcome } from './operation-model.ts';
 import { failureOutcome, step } from './operations.ts';
 import { ownedSession, SESSION_MODELS, storedResponse, withResponse, withSession } from './sessions.ts';
 import type { ModelSession, ModelState } from './state.ts';
@@ -12,6 +17,22 @@ import type { ModelSession, ModelState } from './state.ts';
 export interface RequestOutcome extends StepOutcome {
   /** False for a duplicate, for a request that its session rejected, and for an operation on sessions. */
   readonly isExecuted: boolean;
+}
+
+/** Applies a whole log entry by its own rules. */
+export function stepEntry(
+  before: ModelState,
+  { index, term }: Pick<StepContext, 'index' | 'term'>,
+  batch: CommittedBatch,
+  limits = DEFAULT_CONTEXT.limits,
+): { readonly state: ModelState; readonly responses: OperationResponse[] } {
+  let state = beginEntry(before, batch);
+  const responses = batch.requests.map((request, ordinal) => {
+    const done = stepRequest(state, request, { index, term, ordinal, limits });
+    ({ state } = done);
+    return done.response;
+  });
+  return { state, responses };
 }
 
 export function stepRequest(

@@ -23,6 +23,9 @@ export interface ModelState {
   /** The oldest revision that can be read; 0 before the first compaction. */
   readonly compactRevision: Revision;
   readonly clusterTimeMs: number;
+  readonly clocks: ModelClocks;
+  /** The rules of the entry that is being applied. */
+  readonly rules: '0.3' | '0.4';
   readonly records: RecordMap;
   /** The newest change. The list is never compacted. */
   readonly lastChange: KeyChange | null;
@@ -32,6 +35,21 @@ export interface ModelState {
   readonly sessions: SortedMap<bigint, ModelSession>;
   readonly lastImport: ImportProgress | null;
 }
+
+/** What the entries have reported about real time (clocks.ts). */
+export interface ModelClocks {
+  /** The cluster time of the last report, at which the other fields had these values. */
+  readonly atMs: number;
+  /** The total time that has counted for TTLs and job delays, but not for cluster time. */
+  readonly outageMs: number;
+  /** The time of day by which a job with `runAt` is due; null until an entry has bounds for it. */
+  readonly timeOfDayMs: number | null;
+  /** The upper bound in the last report; null if it had none. */
+  readonly latestTimeOfDayMs: number | null;
+}
+
+/** The clocks before the first report. */
+export const NO_CLOCKS: ModelClocks = { atMs: 0, outageMs: 0, timeOfDayMs: null, latestTimeOfDayMs: null };
 
 /** The records by the `bytesToText` of their keys. */
 export type RecordMap = SortedMap<string, KvRecord>;
@@ -68,6 +86,8 @@ export const EMPTY_STATE: ModelState = {
   txnRevision: null,
   compactRevision: 0,
   clusterTimeMs: 0,
+  clocks: NO_CLOCKS,
+  rules: '0.3',
   records: new SortedMap(),
   lastChange: null,
   leases: new SortedMap(),
@@ -75,11 +95,6 @@ export const EMPTY_STATE: ModelState = {
   sessions: new SortedMap(),
   lastImport: null,
 };
-
-/** Returns the state at the start of a log entry with this timestamp. Cluster time never decreases. */
-export function advanceTime(state: ModelState, clusterTimeMs: number): ModelState {
-  return clusterTimeMs > state.clusterTimeMs ? { ...state, clusterTimeMs } : state;
-}
 
 /** Up to this length a loop is faster than a Buffer. The checkers convert short keys all the time. */
 const SHORT_BYTES = 12;

@@ -60,6 +60,9 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   readonly processIds: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
+  wallNow(this: void): number;
+  /** Called with each connection to a peer, before the node gets it. */
+  onPeerSocket(this: void, socket: SimulatedSocket): void;
   /**
    * Returns the free disk space, or null if it is unknown. After a null result the node stops calling this
    * function.
@@ -84,7 +87,12 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
     clock: self.clock,
     randomBytes: (count) => random.bytes(count),
     newProcessId: () => Buffer.from(env.processIds.bytes(16)).toString('hex'),
-    dialPeer: (address) => network.dial(self, address),
+    wallNow: env.wallNow,
+    dialPeer: (address) => {
+      const socket = network.dial(self, address);
+      env.onPeerSocket(socket);
+      return socket;
+    },
     tap: env.tap,
     runtimeTuning: env.runtimeTuning,
     stateLimits: env.stateLimits,
@@ -98,7 +106,7 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
     },
     bind: (settings, handlers, authentication) => {
       env.onListening(handlers, authentication);
-      return Promise.resolve(bindPorts(self, network, settings, { handlers, authentication }));
+      return Promise.resolve(bindPorts(self, env, settings, { handlers, authentication }));
     },
     readAccessFile: () => Promise.resolve(env.disk.accessFile),
     openDirectory: async (settings) => {
@@ -126,7 +134,7 @@ function retainedClustersOf({ retainedDirectories }: NodeDirectory): readonly (s
 
 function bindPorts(
   self: SimulatedProcess,
-  network: Network,
+  { network, onPeerSocket }: HostEnvironment,
   settings: NodeSettings,
   {
     handlers,
@@ -153,7 +161,10 @@ function bindPorts(
       if (caller === null) socket.terminate();
       else handlers.onClient(socket, caller);
     }),
-    peer: bind(settings.peerListen, 'peer', (socket) => handlers.onPeer(socket)),
+    peer: bind(settings.peerListen, 'peer', (socket) => {
+      onPeerSocket(socket);
+      handlers.onPeer(socket);
+    }),
   };
 }
 

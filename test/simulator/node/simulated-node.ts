@@ -18,9 +18,11 @@ import { FEATURE_LEVELS, type VersionRange } from '../../../src/wire/versions.ts
 import type { DiskWriteStage, ProcessDisk } from '../disk/index.ts';
 import { SimulatedDisk } from '../disk/index.ts';
 import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
+import { checkPeerFrames } from '../invariants/service/feature-levels.ts';
 import { LoopContract } from '../invariants/service/loop-contract.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
+import { MAX_SKEW_MS, trueTimeOfDayMs } from '../model/time-of-day.ts';
 import type { Network } from '../network/network.ts';
 import type { NodeTuning } from './simulated-host.ts';
 import { createLoopObserver, incarnationAt, simulatedHost } from './simulated-host.ts';
@@ -97,6 +99,9 @@ export class SimulatedNode {
   readonly diskStepListeners = new Set<(step: DiskWriteStage) => void>();
   /** Callbacks that run when a process of this node first reports that it is ready. */
   readonly onReady = new Set<() => void>();
+  /** The constant error of the host's time of day while its clock is correct. */
+  readonly #skewMs: number;
+  #clockErrorMs = 0;
   readonly #tuning: NodeTuning;
   readonly #world: SimulationContext;
   #process: NodeProcess | null = null;
@@ -117,6 +122,7 @@ export class SimulatedNode {
     this.disk = new SimulatedDisk(settings.id, world.random);
     this.freeBytes = tuning.freeBytes ?? null;
     this.settings = settings;
+    this.#skewMs = world.random.stream(`skew of ${settings.id}`).between(-MAX_SKEW_MS, MAX_SKEW_MS);
     this.#tuning = tuning;
     this.#world = world;
   }
@@ -251,15 +257,16 @@ export class SimulatedNode {
       isReady = true;
       for (const listener of this.onReady) listener();
     };
-    const contract = new LoopContract({
-      now: self.clock.now,
-      violated: (invariant, detail) => {
-        if (self.isAlive) kernel.fail(new InvariantViolation(invariant, this.id, kernel.now(), detail));
-      },
-    });
+    const violated = (invariant: string, detail: string): void => {
+      if (self.isAlive) kernel.fail(new InvariantViolation(invariant, this.id, kernel.now(), detail));
+    };
+    const contract = new LoopContract({ now: self.clock.now, violated });
+    const { levels } = this;
     const host = simulatedHost(self, {
       ...this.#tuning,
-      levels: this.levels,
+      levels,
+      wallNow: () => trueTimeOfDayMs(kernel) + this.#skewMs + this.#clockErrorMs,
+      onPeerSocket: (socket) => checkPeerFrames(socket, levels.max, violated),
       kernel,
       network,
       disk,
@@ -285,7 +292,7 @@ export class SimulatedNode {
       }),
     });
     const running = new RunningNode(this.settings, this.#logger(), host);
-    const process: NodeProcess = { self, disk, running, contract, maxLevel: this.levels.max };
+    const process: NodeProcess = { self, disk, running, contract, maxLevel: levels.max };
     this.#process = process;
     this.#world.note(() => `${this.id} starts (start number ${this.#starts})`);
     kernel.expectMicrotasks();
@@ -383,6 +390,12 @@ export class SimulatedNode {
   jumpClock(aheadMs: number): void {
     this.#world.note(() => `the clock of ${this.id} jumps ${aheadMs} ms ahead`);
     this.#process?.self.jumpClock(aheadMs);
+  }
+
+  /** Makes the host's time of day wrong by `errorMs`, or correct with 0. The node need not be running. */
+  setTimeOfDayError(errorMs: number): void {
+    this.#world.note(() => `the time of day of ${this.id} is now off by ${errorMs} ms`);
+    this.#clockErrorMs = errorMs;
   }
 
   #onProcessExit(process: NodeProcess, error: QuorateError | null): void {

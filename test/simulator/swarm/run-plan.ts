@@ -4,6 +4,7 @@ import { ImportRun } from '../import/import-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { OrderRun } from './order/order-run.ts';
 import { PauseRun } from './order/pause-run.ts';
+import { OutageRun } from './outages/outage-run.ts';
 import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
@@ -27,6 +28,7 @@ const SCENARIOS = [
   ['faulty minority', MinorityRun],
   ['paused clients', PauseRun],
   ['write order', OrderRun],
+  ['outages', OutageRun],
 ] as const;
 
 /**

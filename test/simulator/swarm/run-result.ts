@@ -37,6 +37,8 @@ export const LIFECYCLE_EVENTS = [
   'older copies put back',
   'backups restored',
   'restored clusters that served',
+  'upgrades during faults',
+  'upgrades between faults',
   'second histories',
   ...RECOVERY_EVENTS,
   'nodes stopped by a fork',

@@ -135,7 +135,10 @@ class Simulation {
     });
     const settings = nodeSettingsOf(plan);
     this.nodes = settings.map((each) => new SimulatedNode(each, plan, this));
-    for (const node of this.nodes) node.onReady.add(() => this.#onNodeReady(node));
+    for (const node of this.nodes) {
+      node.levels = { ...node.levels, max: plan.firstMaxLevel };
+      node.onReady.add(() => this.#onNodeReady(node));
+    }
     const initialMembers = this.nodes.slice(0, plan.size);
     this.#singleHistory = new SingleHistoryChecks(
       plan,
@@ -371,7 +374,11 @@ class Simulation {
     if (this.#singleHistory.tolerance === 'over') this.#versions.trackLevel(observation);
     if (!isChecked) return;
     this.#runCheck(() => {
+      const { level } = this.#versions;
       this.#versions.observe(observation, nowMs);
+      if (level === this.#plan.firstMaxLevel && this.#versions.level > level) {
+        this.#countLifecycleEvent(this.#isHealed ? 'upgrades between faults' : 'upgrades during faults');
+      }
       checks.observe(observation, nowMs);
     });
   }

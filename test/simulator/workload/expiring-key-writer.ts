@@ -7,6 +7,7 @@
  * The client records its requests, so the replay checker also compares every deadline and every deletion with
  * the model.
  */
+
 import type {
   Bytes,
   KvRecord,
@@ -16,6 +17,7 @@ import type {
 import { isMetadata } from '../../../src/ops/queries.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
+import { maxSkewGainMs } from '../model/time-of-day.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
 import { CallRecorder, type HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -180,7 +182,7 @@ export class ExpiringKeyWriter {
 
   #checkNotEarly({ sentAt, ttlMs }: Promised): true {
     const nowMs = this.#runtime.now();
-    const earlyMs = sentAt + ttlMs - nowMs - this.#parts.world.aheadMs(sentAt, nowMs);
+    const earlyMs = sentAt + ttlMs - nowMs - this.#maxGainMs(sentAt);
     if (earlyMs > 0) {
       this.#fail('a key never expires early', `of ${ttlMs} ms ended ${earlyMs.toFixed(1)} ms early`);
     }
@@ -192,10 +194,16 @@ export class ExpiringKeyWriter {
    */
   #checkRemainingTime({ remainingMs = -1 }: KvRecord, { sentAt, ttlMs }: Promised): void {
     const nowMs = this.#runtime.now();
-    const leastMs = Math.max(0, sentAt + ttlMs - nowMs - this.#parts.world.aheadMs(sentAt, nowMs) - 1);
+    const leastMs = Math.max(0, sentAt + ttlMs - nowMs - this.#maxGainMs(sentAt) - 1);
     if (remainingMs < leastMs || remainingMs > ttlMs) {
       this.#fail('a key says how long it has left', `says ${remainingMs} ms, not ${leastMs} to ${ttlMs} ms`);
     }
+  }
+
+  /** Returns how much faulty clocks, and the skew between correct ones, can have shortened a TTL since `sentAt`. */
+  #maxGainMs(sentAt: number): number {
+    const nowMs = this.#runtime.now();
+    return this.#parts.world.aheadMs(sentAt, nowMs) + maxSkewGainMs(nowMs - sentAt);
   }
 
   #fail(invariant: string, detail: string): never {

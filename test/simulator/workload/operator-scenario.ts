@@ -19,6 +19,8 @@ export abstract class OperatorScenario extends ScenarioRun {
   readonly nodes: readonly SimulatedNode[];
   protected readonly draws: RandomStream;
   protected readonly operator: ClientRuntime;
+  /** How often `count` has been called with each situation. */
+  protected readonly situations = new Map<string, number>();
 
   /** `name` names the random streams. */
   constructor(plan: ScenarioPlan, name: string, stateLimits = STATE_LIMITS) {
@@ -32,6 +34,10 @@ export abstract class OperatorScenario extends ScenarioRun {
     const reach = { seeds, discover: true, sessions: false, sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, this.random.stream(`${name} operator`), reach);
     this.operator = new ClientRuntime(driver, this.kernel);
+  }
+
+  protected count(situation: string): void {
+    this.situations.set(situation, (this.situations.get(situation) ?? 0) + 1);
   }
 
   protected async found(members = this.nodes): Promise<void> {

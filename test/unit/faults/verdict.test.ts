@@ -44,6 +44,7 @@ function log(...puts: readonly number[]): CommittedLog {
   return puts.map((n, place) => ({
     index: place + 2,
     term: 1,
+    rules: '0.4',
     clusterTimeMs: 0,
     requests: [
       {

@@ -79,9 +79,7 @@ function forge(call: ClientOperation, log: readonly CommittedEntry[], entry: num
  */
 function withoutFences(operation: Operation, before: readonly CommittedEntry[]): OperationResponse {
   const machine = createStateMachine();
-  for (const { index, clusterTimeMs, requests, term } of before) {
-    machine.apply(index, clusterTimeMs, requests, term);
-  }
+  for (const entry of before) machine.applyBatch(entry, entry);
   const { fence: _, ...free } = { fence: undefined, ...operation };
   const removals = ['a', 'c'].map(
     (prefix) => ({ type: 'fenceRemove', prefix: Buffer.from(prefix) }) as const,

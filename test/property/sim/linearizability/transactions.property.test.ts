@@ -69,7 +69,7 @@ function commit(
 ): OperationResponse {
   const index = machine.appliedIndex + 1;
   const { requests } = decodeEnvelope(encodeEnvelope(0, [toInternalRequest(operation)]));
-  log.push({ index, term: 1, clusterTimeMs: 0, requests });
+  log.push({ index, term: 1, rules: '0.4', clusterTimeMs: 0, requests });
   const [response] = machine.apply(index, 0, requests);
   if (response === undefined) throw new Error('one request, one response');
   return response;

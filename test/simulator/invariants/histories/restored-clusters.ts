@@ -7,10 +7,12 @@
  *   granted lease 7                never grant lease 7
  *   gave the lock to token 57      reject token 42, although its sequential key is first in the backup
  *   renewed a lease of 3 s         keep that lease for 3 s, because its holder counts on it
- *   gave a key 3 s, of which 1 s   keep that key for 2 s, and with the same deadline
+ *   gave a key 3 s, of which 1 s   keep that key for 2 s, and move its deadline only by later outages
  *   had passed at the backup
  */
+
 import type { KvRecord, Revision } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import { maxSkewGainMs } from '../../model/time-of-day.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
 // Guarantees: DATA-2, RESTORE-1
@@ -81,11 +83,13 @@ export class RestoreInvariants {
    */
   onExpiringKeyRead(saved: KvRecord, found: KvRecord | null, sinceMs: number): void {
     const key = Buffer.from(saved.key).toString();
-    const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();
+    const passedMs = this.#now() - sinceMs + maxSkewGainMs(this.#now() - sinceMs);
+    const earlyMs = (saved.remainingMs ?? 0) - passedMs;
     if (found === null && earlyMs > 0) {
       this.#fail(KEY_TTLS_PRESERVED, `${key} expired ${earlyMs.toFixed(1)} ms early`);
     }
-    if (found !== null && found.deadlineMs !== saved.deadlineMs) {
+    const subtractedMs = (saved.deadlineMs ?? 0) - (found?.deadlineMs ?? Infinity);
+    if (found !== null && (subtractedMs < 0 || subtractedMs > passedMs)) {
       this.#fail(KEY_TTLS_PRESERVED, `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`);
     }
   }

@@ -33,9 +33,10 @@ export function checkByteLimits(log: CommittedLog, limits: StateLimits, nowMs: n
   const machine = createStateMachine(limits);
   const rejected = new Map<string, Failure>();
   const counts: Partial<Record<LimitEvent, number>> = {};
-  for (const { index, term, clusterTimeMs, requests } of log) {
+  for (const entry of log) {
+    const { index, term } = entry;
     applyEmptyEntriesBefore(machine, index);
-    for (const [ordinal, response] of machine.apply(index, clusterTimeMs, requests, term).entries()) {
+    for (const [ordinal, response] of machine.applyBatch(entry, entry).entries()) {
       if (response.type !== 'failure') continue;
       const event = limitEventOf(response.failure, limits);
       if (event === null) continue;

@@ -20,14 +20,20 @@ export function checkKeyExpiry(
   faultFreeMs: (fromMs: number, toMs: number) => number,
 ): void {
   const machine = createStateMachine(stateLimits);
-  for (const { index, term, clusterTimeMs, requests, proposedAtMs } of log) {
-    const dueForMs = clusterTimeMs - machine.earliestKeyDeadlineMs;
+  let dueFromMs = 0;
+  for (const entry of log) {
+    const { index, clusterTimeMs, proposedAtMs } = entry;
+    // A key that an outage has made due cannot be deleted before the entry that subtracted the outage.
+    const dueForMs = clusterTimeMs - Math.max(machine.earliestKeyDeadlineMs, dueFromMs);
     const lateMs = dueForMs > 0 ? faultFreeMs(proposedAtMs - dueForMs, proposedAtMs) : 0;
     if (lateMs > MAX_LATENESS_MS) {
       const detail = `at entry ${index}, a key has been due for ${lateMs.toFixed(1)} ms without faults`;
       throw new InvariantViolation(KEY_EXPIRES_ON_TIME, null, proposedAtMs, detail);
     }
-    machine.apply(index, clusterTimeMs, requests, term);
+    const { outageMs } = machine.clocks;
+    const wasDue = machine.earliestKeyDeadlineMs <= clusterTimeMs;
+    machine.applyBatch(entry, entry);
+    if (machine.clocks.outageMs > outageMs) dueFromMs = clusterTimeMs - (wasDue ? dueForMs : 0);
     machine.advance(Number.POSITIVE_INFINITY);
   }
 }

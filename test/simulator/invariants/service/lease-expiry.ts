@@ -19,9 +19,10 @@
  */
 import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
+import { beginEntry } from '../../model/clocks.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { step } from '../../model/operations.ts';
-import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
+import { EMPTY_STATE } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import { gracePeriodMs, maxGraceDelayMs } from './grace-bounds.ts';
 
@@ -90,7 +91,7 @@ export function checkLeaseExpiry(
     led.recordCommit(entry);
     grace.recordCommit(entry, led.ms);
     const { index, term, atMs } = entry;
-    state = advanceTime(state, entry.clusterTimeMs);
+    state = beginEntry(state, entry);
     for (const [ordinal, { operation }] of entry.requests.entries()) {
       if (!operation.type.startsWith('lease')) continue;
       const done = step(state, operation, { ...DEFAULT_CONTEXT, index, term, ordinal });

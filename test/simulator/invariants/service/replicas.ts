@@ -51,7 +51,7 @@ export function checkReplicas(
     applyEmptyEntriesBefore(still, entry.index);
     applyAndCheckDigest(still, entry, kept, nowMs);
     applyEmptyEntriesBefore(whole, entry.index);
-    whole.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term);
+    whole.applyBatch(entry, entry);
     events.recordAppliedEntry(whole);
   }
   for (const { node, machine } of replicas) {
@@ -77,14 +77,14 @@ const FROZEN_CLOCK_MS = 0;
 
 function applyAndCheckDigest(
   machine: StateMachine,
-  { index, term, requests }: CommittedEntry,
+  { index, term, rules, requests }: CommittedEntry,
   kept: StoredResponses,
   nowMs: number,
 ): void {
   const { revision } = machine;
   const { compactRevision } = machine.history;
   const digest = machine.digest();
-  const responses = machine.apply(index, FROZEN_CLOCK_MS, requests, term);
+  const responses = machine.applyBatch({ index, term }, { rules, clusterTimeMs: FROZEN_CLOCK_MS, requests });
   const isKept = kept.record(requests, responses);
   const isChanged =
     isKept || machine.revision !== revision || machine.history.compactRevision !== compactRevision;

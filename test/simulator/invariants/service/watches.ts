@@ -17,8 +17,11 @@ import { createStateMachine } from '../../../../src/kv/index.ts';
 import { inRange, keyToLatin1, toLatin1Range } from '../../../../src/kv/tables/key-text.ts';
 import type { WatchFilter } from '../../../../src/wire/messages/client-protocol.ts';
 import type { WireWatchEvent } from '../../../../src/wire/messages/watch-events.ts';
+import { withClientDeadlines } from '../../model/clocks.ts';
+import { NO_CLOCKS } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import type { TimedEntry } from './lease-expiry.ts';
+import { applyEmptyEntriesBefore } from './replicas.ts';
 
 /**
  * One notification that a watch has received. A 'batch' holds the events of one revision, formatted by
@@ -43,7 +46,10 @@ export interface WatchHistory {
 export interface RevisionEvents {
   readonly revision: Revision;
   readonly atMs: number;
+  /** Their deadlines are the stored ones, from which no outage is subtracted. */
   readonly events: readonly WireWatchEvent[];
+  /** Each total of outages from this revision on. A node subtracts the one that it has when it sends the events. */
+  readonly outagesMs?: () => readonly number[];
 }
 
 // Guarantees: SAFETY-6, WATCH-1
@@ -79,9 +85,9 @@ export function findWatchMismatch(
   made: readonly RevisionEvents[],
   dueMs: number,
 ): string | null {
-  const due = made.flatMap(({ revision, atMs, events }) => {
-    const wanted = events.filter((event) => matchesWatch(history, event));
-    return wanted.length === 0 ? [] : [{ revision, atMs, events: formatEvents(wanted, history.previous) }];
+  const due = made.flatMap((change) => {
+    const events = change.events.filter((event) => matchesWatch(history, event));
+    return events.length === 0 ? [] : [{ ...change, events }];
   });
   let next = 0;
   for (const sight of history.notifications) {
@@ -96,8 +102,11 @@ export function findWatchMismatch(
     } else if (expected?.revision !== sight.revision) {
       return `received ${sight.revision} (${sight.events}), but expected ${expected?.revision ?? 'nothing'}`;
     } else {
-      if (expected.events !== sight.events) {
-        return `received ${sight.events} for ${sight.revision}, but expected ${expected.events}`;
+      const textAfter = (outageMs: number): string =>
+        formatEvents(withClientDeadlines({ ...NO_CLOCKS, outageMs }, expected.events), history.previous);
+      const outagesMs = expected.outagesMs?.() ?? [0];
+      if (!outagesMs.some((outageMs) => textAfter(outageMs) === sight.events)) {
+        return `received ${sight.events} for ${sight.revision}, but expected ${textAfter(outagesMs[0] ?? 0)}`;
       }
       next += 1;
     }
@@ -143,13 +152,17 @@ export function replayRevisions(
   const machine = createStateMachine(stateLimits);
   const made: RevisionEvents[] = [];
   let before: ReadonlyMap<string, KvRecord> = new Map();
-  for (const { index, term, clusterTimeMs, requests, atMs } of log) {
-    while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, 0, []);
+  const outagesMs: number[] = [];
+  for (const entry of log) {
+    applyEmptyEntriesBefore(machine, entry.index);
     const last = machine.revision;
-    machine.apply(index, clusterTimeMs, requests, term);
+    machine.applyBatch(entry, entry);
+    if (outagesMs.at(-1) !== machine.clocks.outageMs) outagesMs.push(machine.clocks.outageMs);
+    const current = outagesMs.length - 1;
     for (let revision = last + 1; revision <= machine.revision; revision += 1) {
-      const after = stateAt(machine, revision) ?? applyRevisionChanges(machine, before, revision);
-      made.push({ revision, atMs, events: diffStates(before, after, revision) });
+      const after = stateAt(machine, before, revision) ?? applyRevisionChanges(machine, before, revision);
+      const events = diffStates(before, after, revision);
+      made.push({ revision, atMs: entry.atMs, events, outagesMs: () => outagesMs.slice(current) });
       before = after;
     }
   }
@@ -181,7 +194,12 @@ function applyRevisionChanges(
   return after;
 }
 
-function stateAt(machine: StateMachine, revision: Revision): ReadonlyMap<string, KvRecord> | null {
+/** Reads the state at a revision of the last entry, with the deadlines as they are stored. */
+function stateAt(
+  machine: StateMachine,
+  before: ReadonlyMap<string, KvRecord>,
+  revision: Revision,
+): ReadonlyMap<string, KvRecord> | null {
   const read = {
     type: 'scan',
     range: EVERYTHING,
@@ -194,7 +212,17 @@ function stateAt(machine: StateMachine, revision: Revision): ReadonlyMap<string,
   const response = machine.query(query, PAGE);
   const result = response.type === 'historical' ? response.result : response;
   if (result.type !== 'scan') return null;
-  return new Map(result.records.map((record) => [keyToLatin1(record.key), record]));
+  return new Map(
+    result.records.map((record) => {
+      const text = keyToLatin1(record.key);
+      if (record.deadlineMs === undefined) return [text, record];
+      const earlier = before.get(text);
+      // A deadline that an outage has moved below 0 is read as 0. Only a kept deadline can be that early.
+      const deadlineMs =
+        record.deadlineMs === 0 ? (earlier?.deadlineMs ?? 0) : record.deadlineMs + machine.clocks.outageMs;
+      return [text, { ...record, deadlineMs }];
+    }),
+  );
 }
 
 function diffStates(

@@ -9,9 +9,10 @@ import type {
   QueryResult,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { isBytes } from '../../../../src/wire/bytes/is-bytes.ts';
+import { withClientDeadlines } from '../../model/clocks.ts';
 import { UNKNOWN } from '../../model/operation-model.ts';
 import { firstScanPage, read } from '../../model/reads.ts';
-import type { RecordMap } from '../../model/state.ts';
+import type { ModelState } from '../../model/state.ts';
 import { bytesToText, recordsInRange } from '../../model/state.ts';
 import { NOT_RECORDED } from './history.ts';
 
@@ -113,19 +114,26 @@ export const ANY_HISTORICAL_RESULT = {
  * its own size limit, but the page must then set `more` and contain at least one record.
  */
 export function readMatches(
-  records: RecordMap,
+  { records, clocks }: Pick<ModelState, 'records' | 'clocks'>,
   query: Exclude<Query, { readonly type: 'txn' }>,
   received: QueryResult,
   learn?: OnUnknownFieldLearned,
 ): boolean {
   if (query.type !== 'historical') {
     const maxRecords = received.type === 'scan' ? received.count : 0;
-    return responsesMatch(read(records, query, { maxRecords, maxBytes: Infinity }), received, learn);
+    return responsesMatch(
+      withClientDeadlines(clocks, read(records, query, { maxRecords, maxBytes: Infinity })),
+      received,
+      learn,
+    );
   }
   if (received.type !== 'historical') return false;
   const { read: inner } = query;
   if (inner.type === 'get') {
-    return received.resume === null && responsesMatch(read(records, inner), received.result);
+    return (
+      received.resume === null &&
+      responsesMatch(withClientDeadlines(clocks, read(records, inner)), received.result)
+    );
   }
   // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page
   // starts, or all records if `resume` is null. The page may be empty.
@@ -133,7 +141,10 @@ export function readMatches(
   const found = recordsInRange(records, inner.range).filter(({ key }) => {
     return last === null || (inner.reverse ? bytesToText(key) >= last : bytesToText(key) <= last);
   });
-  const page = firstScanPage(found, inner, { maxRecords: Infinity, maxBytes: Infinity });
+  const page = firstScanPage(withClientDeadlines(clocks, found), inner, {
+    maxRecords: Infinity,
+    maxBytes: Infinity,
+  });
   return !page.more && responsesMatch({ ...page, more: last !== null }, received.result);
 }
 

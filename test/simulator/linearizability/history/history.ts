@@ -11,7 +11,7 @@ import type {
   QueryResult,
   Revision,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { CommittedRequest } from '../../../../src/kv/contract/request.ts';
+import type { CommittedBatch } from '../../../../src/kv/contract/request.ts';
 import type { ReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
 
 export type History = readonly ClientOperation[];
@@ -84,11 +84,9 @@ export const NOT_RECORDED = 0;
 /**
  * A committed log entry with its decoded requests. A `CommittedLog` may omit entries that have no requests.
  */
-export interface CommittedEntry {
+export interface CommittedEntry extends CommittedBatch {
   readonly index: number;
   readonly term: number;
-  readonly clusterTimeMs: number;
-  readonly requests: readonly CommittedRequest[];
 }
 
 export type CommittedLog = readonly CommittedEntry[];

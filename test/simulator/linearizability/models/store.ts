@@ -93,7 +93,7 @@ function stepCompleted(state: ModelState, call: ClientOperation): ModelState | n
     return findMatchingState(state, call.query, result, revision === NOT_RECORDED ? UNKNOWN : revision);
   }
   const guesses = new GuessingOracle(null);
-  return readMatches(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
+  return readMatches(state, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
 }
 
 /** Returns the state after a write that got the response `received`; null if that response is impossible. */

@@ -6,7 +6,7 @@ import type { Query, QueryResult, Revision } from '../../../../src/kv/contract/o
 import { isLinearizable } from '../../../../src/wire/messages/read-level.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { step } from '../../model/operations.ts';
-import type { ModelState } from '../../model/state.ts';
+import type { ModelClocks, ModelState } from '../../model/state.ts';
 import { asQueryResult, readMatches, responsesMatch } from '../history/compare.ts';
 import { describeOperation } from '../history/describe.ts';
 import type { History, RecordedReadOperation, RecordedReadResponse } from '../history/history.ts';
@@ -57,20 +57,23 @@ function dataRevisionOf(
 
 /**
  * Reports a violation if the read's result differs from the replayed state. The caller must have advanced
- * `state` to the revision that was read (`shown`).
+ * `state` to the revision that was read. `possibleClocks` are all that the node can have had when it responded.
  */
 export function compareRead(
   state: ModelState,
+  possibleClocks: readonly ModelClocks[],
   { read, response, dataRevision }: CompletedRead,
   findings: ViolationCollector,
 ): void {
-  if (dataRevision === state.revision && queryMatches(state, read.query, response.result)) return;
+  const matches = (clocks: ModelClocks): boolean =>
+    queryMatches({ ...state, clocks }, read.query, response.result);
+  if (dataRevision === state.revision && possibleClocks.some(matches)) return;
   const message = `at revision ${dataRevision} the log gives a different result: ${describeOperation(read)}`;
   findings.add('read as replayed', message, [read.callId]);
 }
 
 function queryMatches(state: ModelState, query: Query, received: QueryResult): boolean {
-  if (query.type !== 'txn') return readMatches(state.records, query, received);
+  if (query.type !== 'txn') return readMatches(state, query, received);
   // The checker has to trust the compact revision in a COMPACTED error: a compaction creates no revision, so
   // the log does not show whether it ran before or after the read. compact-revisions.ts checks that some
   // compaction really set this value.

@@ -8,9 +8,10 @@ import type {
   Revision,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../../src/kv/contract/request.ts';
+import { beginEntry } from '../../model/clocks.ts';
 import type { ModelSessionLimits } from '../../model/operation-model.ts';
 import { stepRequest } from '../../model/requests.ts';
-import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
+import { EMPTY_STATE, type ModelClocks, type ModelState } from '../../model/state.ts';
 import type { CommittedLog } from '../history/history.ts';
 import type { CompletedRead } from './reads.ts';
 import { compareRead } from './reads.ts';
@@ -79,27 +80,35 @@ export function replayLog(
   const due = reads
     .filter(({ dataRevision }) => dataRevision !== null)
     .toSorted((a, b) => readRevision(a) - readRevision(b));
-  let compared = 0;
-  const compareUpTo = (revision: number): void => {
+  const readStates: ModelState[] = [];
+  // An outage changes the deadlines that clients see, but makes no revision.
+  const clocksAt = new Map<Revision, ModelClocks[]>();
+  const recordClocks = (): void => {
+    const seen = clocksAt.getOrInsert(state.revision, []);
+    if (seen.at(-1) !== state.clocks) seen.push(state.clocks);
+  };
+  /** Gives the current state to the reads up to this revision that have none yet. */
+  const recordReadStates = (revision: number): void => {
     for (
-      let read = due[compared];
-      read !== undefined && readRevision(read) <= revision;
-      read = due[compared]
+      let read = due[readStates.length];
+      read && readRevision(read) <= revision;
+      read = due[readStates.length]
     ) {
-      compareRead(state, read, findings);
-      compared += 1;
+      readStates.push(state);
     }
   };
-  for (const { index, term, clusterTimeMs, requests } of log) {
-    state = advanceTime(state, clusterTimeMs);
+  recordClocks();
+  for (const entry of log) {
+    const { index, term, requests } = entry;
+    state = beginEntry(state, entry);
+    recordClocks();
     for (const [ordinal, whole] of requests.entries()) {
       for (const request of splitLeaseExpiry(whole)) {
         const before = state.revision;
-        // Check the reads that were served at the current revision, before the next request changes the
-        // state.
-        compareUpTo(before);
+        recordReadStates(before);
         const done = stepRequest(state, request, { index, term, ordinal, limits });
         ({ state } = done);
+        recordClocks();
         if (!done.isExecuted) continue;
         const { operation } = request;
         if (isRecorded(operation)) {
@@ -110,7 +119,11 @@ export function replayLog(
       }
     }
   }
-  compareUpTo(Infinity);
+  recordReadStates(Infinity);
+  for (const [at, read] of due.entries()) {
+    const clocks = clocksAt.get(read.response.revision) ?? [state.clocks];
+    compareRead(readStates[at] ?? state, clocks, read, findings);
+  }
   return { slots, leaseEnds, revision: state.revision };
 }
 

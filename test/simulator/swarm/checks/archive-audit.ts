@@ -5,9 +5,8 @@
  * or a restore that log is not known, so the archive is only compared with itself: the log must lead from
  * each snapshot to the later ones of its range.
  */
-import { isDeepStrictEqual } from 'node:util';
 
-import type { KvRecord, Revision, StateLimits, StateMachine } from '../../../../src/kv/index.ts';
+import type { KvRecord, Revision, StateLimits } from '../../../../src/kv/index.ts';
 import { ALL_IN_MEMORY, createStateMachine } from '../../../../src/kv/index.ts';
 import type { Entry } from '../../../../src/raft/index.ts';
 import { applyEntry } from '../../../../src/server/maintenance/snapshots/restore.ts';
@@ -22,10 +21,12 @@ import { QuorateError } from '../../../../src/wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { withClientDeadlines } from '../../model/clocks.ts';
+import { NO_CLOCKS } from '../../model/state.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobDeps } from '../../workload/archive-job.ts';
-import { NEXT_FEATURE_LEVEL } from '../plan/generate-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
+import { allRecordsOf, describeDifference, describeRecord, ONE_PAGE, SCAN } from './records.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
 // Guarantees: RESTORE-3
@@ -35,20 +36,14 @@ const IS_CURRENT = 'the archive catches up';
 
 /** The most restores of a run for each kind of revision: at the end of a log entry, and inside one. */
 const MAX_RESTORES = 10;
-const EVERYTHING = { start: new Uint8Array(0), end: new Uint8Array(0) };
-const SCAN = {
-  type: 'scan',
-  range: EVERYTHING,
-  limit: 0,
-  reverse: false,
-  keysOnly: false,
-  countOnly: false,
-} as const;
-/** The restore runs the newest version that a simulated node can have. */
-const LEVELS = { ...FEATURE_LEVELS, max: NEXT_FEATURE_LEVEL };
-const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
 type ArchiveEvent = 'restores from a log archive' | 'gaps in a log archive';
+
+interface RecordsAtRevision {
+  readonly records: readonly KvRecord[];
+  /** The outages that are subtracted from their deadlines. */
+  readonly outageMs: number;
+}
 
 interface ArchiveAuditWorld extends Pick<SimulationContext, 'kernel' | 'network' | 'random' | 'note'> {
   readonly nodes: readonly SimulatedNode[];
@@ -161,7 +156,10 @@ export class ArchiveAudit {
         const result = machine.query({ type: 'historical', revision, read: SCAN }, ONE_PAGE);
         // The read fails if the same entry has compacted the revision.
         if (result.type !== 'historical' || result.result.type !== 'scan') continue;
-        this.#compare(revision, await this.#restore(dir, revision), result.result.records);
+        this.#compare(revision, await this.#restore(dir, revision), {
+          records: result.result.records,
+          outageMs: machine.clocks.outageMs,
+        });
       }
     }
   }
@@ -191,13 +189,13 @@ export class ArchiveAudit {
     dir: MemoryArchiveDirectory,
     revision: Revision,
     snapshot?: string,
-  ): Promise<readonly KvRecord[]> {
+  ): Promise<RecordsAtRevision> {
     const state = { stateLimits: this.#parts.stateLimits, newMemory: () => ALL_IN_MEMORY };
     const options = {
       target: { type: 'revision', revision },
       state,
       snapshot,
-      levels: LEVELS,
+      levels: FEATURE_LEVELS,
       warn: () => {},
     } as const;
     const { machine } = await loadRestorePoint(dir, options).catch((error: unknown) => {
@@ -206,41 +204,19 @@ export class ArchiveAudit {
         : error;
     });
     this.#restoreCount += 1;
-    return recordsOf(machine);
+    return { records: allRecordsOf(machine), outageMs: machine.clocks.outageMs };
   }
 
-  #compare(revision: Revision, restored: readonly KvRecord[], expected: readonly KvRecord[]): void {
-    const found = restored.map(describeRecord);
-    const wanted = expected.map(describeRecord);
-    if (isDeepStrictEqual(found, wanted)) return;
-    const extra = found.filter((record) => !wanted.includes(record));
-    const missing = wanted.filter((record) => !found.includes(record));
-    throw this.#violation(
-      RESTORES,
-      `revision ${revision} has [${extra.join(', ')}] for [${missing.join(', ')}]`,
-    );
+  #compare(revision: Revision, restored: RecordsAtRevision, expected: RecordsAtRevision): void {
+    // An outage makes no revision, so a snapshot can have subtracted more than the entry that made its revision.
+    const laterOutageMs = Math.max(restored.outageMs, expected.outageMs);
+    const describe = ({ records, outageMs }: RecordsAtRevision): string[] =>
+      withClientDeadlines({ ...NO_CLOCKS, outageMs: laterOutageMs - outageMs }, records).map(describeRecord);
+    const difference = describeDifference(describe(restored), describe(expected));
+    if (difference !== null) throw this.#violation(RESTORES, `revision ${revision} ${difference}`);
   }
 
   #violation(invariant: string, detail: string): InvariantViolation {
     return new InvariantViolation(invariant, null, this.#parts.world.kernel.now(), detail);
   }
-}
-
-function recordsOf(machine: StateMachine): readonly KvRecord[] {
-  const result = machine.query(SCAN, ONE_PAGE);
-  return result.type === 'scan' ? result.records : [];
-}
-
-function describeRecord({
-  key,
-  value,
-  createRevision,
-  modRevision,
-  version,
-  lease,
-  deadlineMs,
-}: KvRecord): string {
-  const [keyText, valueText] = [key, value].map((bytes) => Buffer.from(bytes).toString('latin1'));
-  const lifetime = deadlineMs === undefined ? `lease ${lease}` : `deadline ${deadlineMs}`;
-  return `${keyText}=${valueText} (${createRevision}, ${modRevision}, version ${version}, ${lifetime})`;
 }

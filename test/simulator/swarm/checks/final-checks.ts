@@ -5,7 +5,7 @@
 
 import type { KvRecord, ScanQuery } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import { decodeEnvelope } from '../../../../src/wire/log/envelope.ts';
+import { batchOf } from '../../../../src/wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { checkByteLimits, type LimitRejections } from '../../invariants/service/byte-limits.ts';
 import { checkKeyExpiry, KEY_EXPIRES_ON_TIME } from '../../invariants/service/key-expiry.ts';
@@ -65,11 +65,14 @@ export function runFinalChecks(
   { history, committed, nodes, faultFree, clients, watchers, hasRecovered }: RunRecord,
   nowMs: number,
 ): FinalStats {
-  const entries = committed.map(({ entry, ...times }): ProposedEntry => {
-    const content =
-      entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-    return { index: entry.index, term: entry.term, ...times, ...content };
-  });
+  const entries = committed.map(
+    ({ entry, ...times }): ProposedEntry => ({
+      index: entry.index,
+      term: entry.term,
+      ...times,
+      ...batchOf(entry),
+    }),
+  );
   const log = entries.filter((_, place) => committed[place]?.entry.kind === 'command');
   checkClusterTime(log, nowMs);
   const { stateLimits } = plan;

@@ -12,11 +12,12 @@ import {
   restoreIntoDirectories,
 } from '../../../../src/server/restore/backups/restored-directories.ts';
 import { type DataDirectory, openDataDirectory } from '../../../../src/storage/index.ts';
-import { decodeEnvelope } from '../../../../src/wire/log/envelope.ts';
+import { batchOf } from '../../../../src/wire/log/envelope.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { type DiskImage, SimulatedDisk } from '../../disk/index.ts';
 import { RestoreInvariants } from '../../invariants/histories/restored-clusters.ts';
 import type { RandomSource } from '../../kernel/random.ts';
+import { trueTimeOfDayMs } from '../../model/time-of-day.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { LeaseHolderContext } from '../../workload/lease-holder.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
@@ -30,10 +31,6 @@ import {
   inheritedStateOf,
   RestoredClusterClient,
 } from '../../workload/restored-cluster-client.ts';
-import { NEXT_FEATURE_LEVEL } from '../plan/generate-fault.ts';
-
-/** The time of day at which every run begins. */
-export const SIMULATION_EPOCH_MS = Date.UTC(2026, 6, 1);
 
 export type SimulatedBackup = readonly Entry[];
 
@@ -113,9 +110,7 @@ export class BackupRestorer {
   #replayIntoStateMachine(log: readonly Entry[]): StateMachine {
     const machine = createStateMachine(this.#world.stateLimits);
     for (const entry of log) {
-      const { clusterTimeMs, requests } =
-        entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-      for (const response of machine.apply(entry.index, clusterTimeMs, requests, entry.term)) {
+      for (const response of machine.applyBatch(entry, batchOf(entry))) {
         if (response.type === 'leaseGrant') {
           this.#invariant.onLeaseGranted(response.lease, 'the first cluster');
         }
@@ -141,7 +136,6 @@ export class BackupRestorer {
         schedule: (delayMs: number, task: () => void) => kernel.schedule(delayMs, task),
         disk: disk.attach(kernel),
         snapshotChunkBytes: this.#world.snapshotChunkBytes,
-        levels: { ...node.levels, max: NEXT_FEATURE_LEVEL },
       };
       directories.push(await openDataDirectory(options));
     }
@@ -151,7 +145,7 @@ export class BackupRestorer {
       manifest: { last: backup.at(-1) ?? { index: 0, term: 0 }, membership: membershipIn(backup) },
       clusterName: members[0]?.settings.clusterName ?? '',
       members: members.map(({ id, settings }) => ({ id, address: settings.peerListen })),
-      timeOfDayMs: SIMULATION_EPOCH_MS + Math.floor(kernel.now()),
+      timeOfDayMs: trueTimeOfDayMs(kernel),
       randomBytes: (count) => draws.bytes(count),
     });
     await Promise.all(directories.map((directory) => directory.close()));

@@ -230,6 +230,8 @@ export class SimulatedFaultInjector {
       case 'other rules':
       case 'import':
       case 'queue':
+      case 'outages':
+      case 'wrong clock':
       case 'range transactions':
       case 'fleet':
       case 'expensive requests':
@@ -248,6 +250,11 @@ export class SimulatedFaultInjector {
     if (spec.kind === 'restored backup') return this.#directories.backUpAndScheduleRestore(spec, active);
     if (spec.kind === 'zone down') return this.#crashZone(spec, active);
     if (spec.kind === 'other placement') active.cleanups.push(keepRequestingPlacement(spec, this.#targets));
+    if (spec.kind === 'wrong clock') {
+      const node = this.#targets.nodes[spec.node];
+      node?.setTimeOfDayError(spec.errorMs);
+      active.cleanups.push(() => node?.setTimeOfDayError(0));
+    }
     if (spec.kind === 'recover') this.#targets.recover(spec, active);
     if (spec.kind !== 'older copies') return true;
     active.down = false;

@@ -3,11 +3,13 @@
  * that the cluster uses; docs/internals/storage.md#feature-levels) rises only when all members support the
  * new level. Also upgrades nodes that are too old for the cluster, as an operator would.
  */
+
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import type { Term } from '../../../../src/raft/contract/types.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { featureLevelOf, RulesFollowLevel } from '../../invariants/service/feature-levels.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /**
@@ -27,24 +29,37 @@ export class MixedVersions {
    * members that did not support it at that time.
    */
   readonly #raised = new Map<Term, { readonly level: number; readonly without: readonly SimulatedNode[] }>();
+  /** Null once there may be a second history, which can begin at any level. */
+  #rules: RulesFollowLevel | null = new RulesFollowLevel();
 
   constructor(nodes: readonly SimulatedNode[], members: () => readonly SimulatedNode[]) {
     this.#nodes = nodes;
     this.#members = members;
   }
 
+  get level(): number {
+    return this.#level;
+  }
+
+  /** Whether a leader has proposed a higher level, even if that is not committed. */
+  get isRaiseProposed(): boolean {
+    return this.#raised.size > 0;
+  }
+
   /**
    * Checks that the cluster commits a higher feature level (format version) only if all members supported
-   * that level.
+   * that level, and that no entry uses the level before.
    * @throws InvariantViolation
    */
   observe(observation: Observation, nowMs: number): void {
+    this.#rules?.observe(observation, nowMs);
     if (observation.type === 'persist') this.#recordProposedLevels(observation.write.append, nowMs);
     if (observation.type === 'applied') this.#checkCommittedLevel(observation.entry, nowMs);
   }
 
   /** Tracks the highest level without checking it, for a cluster that may have two histories. */
   trackLevel(observation: Observation): void {
+    this.#rules = null;
     if (observation.type !== 'persist') return;
     for (const entry of observation.write.append) this.#level = Math.max(this.#level, featureLevelOf(entry));
   }
@@ -94,10 +109,4 @@ export class MixedVersions {
       node.crash('kill');
     }
   }
-}
-
-function featureLevelOf(entry: Entry): number {
-  return entry.kind === 'membership'
-    ? (entry.membership.level ?? INITIAL_FEATURE_LEVEL)
-    : INITIAL_FEATURE_LEVEL;
 }

@@ -91,14 +91,14 @@ export class OrderInvariants {
   }
 
   onApplied(entry: Entry): void {
-    const { index, term } = entry;
+    const { index } = entry;
     if (index <= this.lastIndex) return;
     this.lastIndex = index;
     if (entry.kind !== 'command') return;
-    const { clusterTimeMs, requests } = decodeEnvelope(entry.data);
+    const batch = decodeEnvelope(entry.data);
     applyEmptyEntriesBefore(this.#machine, index);
-    const responses = this.#machine.apply(index, clusterTimeMs, requests, term);
-    for (const [ordinal, request] of requests.entries()) {
+    const responses = this.#machine.applyBatch(entry, batch);
+    for (const [ordinal, request] of batch.requests.entries()) {
       const write = this.#byOperation.get(textOf(request.operation));
       const response = responses[ordinal];
       if (write === undefined || response === undefined || isRejectedBySession(response)) continue;

@@ -39,6 +39,8 @@ export type FaultSpec =
   | { readonly kind: 'import' }
   /** A queue and its workers, in a run of their own (simulator/swarm/queue). */
   | { readonly kind: 'queue' }
+  /** Deadlines through full stops and quorum losses, in a run of their own (simulator/swarm/outages). */
+  | { readonly kind: 'outages' }
   /** Range reads in `transact`, in a run of their own (simulator/swarm/transact). */
   | { readonly kind: 'range transactions' }
   /** A fleet with repeated failovers and false reconnects, in a run of its own (simulator/swarm/progress). */
@@ -168,6 +170,11 @@ export type FaultSpec =
   | { readonly kind: 'failing disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
   | { readonly kind: 'clock'; readonly target: FaultTarget; readonly rate: number }
   | { readonly kind: 'clock jump'; readonly target: FaultTarget; readonly aheadMs: number }
+  /**
+   * The node's time of day is off by `errorMs`, whether or not the node is running. All such faults of a run
+   * have the same node. It has no `target`, because the node must keep serving.
+   */
+  | { readonly kind: 'wrong clock'; readonly node: number; readonly errorMs: number }
   /**
    * Kills the node and corrupts its stored data. The node may need its peers to recover. Never affects a
    * majority.
@@ -365,4 +372,6 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'paused clients',
   'write order',
   'impaired nodes',
+  'wrong clock',
+  'outages',
 ];

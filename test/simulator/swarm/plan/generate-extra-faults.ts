@@ -15,6 +15,7 @@ export const EXTRA_FAULT_KINDS: readonly FaultKind[] = [
   'broken transfer',
   'other members',
   'other version',
+  'wrong clock',
 ];
 
 /** The percentage of seeds that get each extra kind of fault. */
@@ -43,7 +44,8 @@ export function generateExtraFaults(
     const draws = source.stream(`extra ${kind}`);
     const isDrawn = draws.chance(PERCENT_OF[kind] ?? PERCENT);
     if (!(wanted?.includes(kind) ?? isDrawn)) return [];
-    return rounds.flatMap((round) => generateRoundFaults(round, kind, draws, size));
+    const node = kind === 'wrong clock' ? draws.below(size) : undefined;
+    return rounds.flatMap((round) => generateRoundFaults(round, kind, draws, { size, node }));
   });
 }
 
@@ -74,11 +76,12 @@ export function generateFloodSettings(
   };
 }
 
+/** `node` is the target of all faults, if they must have the same one. */
 function generateRoundFaults(
   { fromMs, healAtMs }: FaultRound,
   kind: FaultKind,
   draws: RandomStream,
-  size: number,
+  { size, node }: { readonly size: number; readonly node: number | undefined },
 ): readonly ScheduledFault[] {
   const leastMs = Math.max(fromMs, BOOTSTRAPPED_MS);
   // A 'broken transfer' fault lasts until the end of the fault phase. It starts in the first third of the
@@ -93,6 +96,6 @@ function generateRoundFaults(
   return Array.from({ length: isLong ? 1 : several() }, (_, position): ScheduledFault => {
     const atMs = leastMs + draws.below(Math.max(1, Math.floor(spanMs)));
     const forMs = Math.min(draws.pick([300, 1_000, 4_000]), healAtMs - atMs);
-    return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, isUpgrade ? position : undefined) };
+    return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, isUpgrade ? position : node) };
   }).filter(({ forMs }) => forMs > 0);
 }

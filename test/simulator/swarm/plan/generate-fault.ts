@@ -1,12 +1,10 @@
 /** Generates one fault of a given kind, with random parameters. */
 
-import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL, LEVEL_0_4 } from '../../../../src/wire/versions.ts';
 import type { RandomStream } from '../../kernel/random.ts';
+import { WRONG_CLOCK_ERRORS_MS } from '../../model/time-of-day.ts';
 import type { FaultKind, FaultSpec, FaultTarget } from './faults.ts';
 import { SPARE_NODE_COUNT } from './faults.ts';
-
-/** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
-export const NEXT_FEATURE_LEVEL = FEATURE_LEVELS.max + 1;
 
 const MAX_ZONES = 3;
 
@@ -116,15 +114,12 @@ export function generateFaultSpec(
     case 'other members':
       return { kind, target: draws.chance(50) ? size + draws.below(SPARE_NODE_COUNT) : target };
     case 'other version':
+      return { kind, target, maxLevel: draws.pick([INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_4, LEVEL_0_4]) };
+    case 'wrong clock':
       return {
         kind,
-        target,
-        maxLevel: draws.pick([
-          FEATURE_LEVELS.max,
-          NEXT_FEATURE_LEVEL,
-          NEXT_FEATURE_LEVEL,
-          NEXT_FEATURE_LEVEL,
-        ]),
+        node: typeof target === 'number' ? target : 0,
+        errorMs: draws.pick(WRONG_CLOCK_ERRORS_MS),
       };
     case 'emptied directories':
       return { kind, group: draws.chance(25) ? allNodeNumbers(size) : randomNodeSubset(draws, size) };
@@ -135,6 +130,7 @@ export function generateFaultSpec(
     case 'other rules':
     case 'import':
     case 'queue':
+    case 'outages':
     case 'range transactions':
     case 'fleet':
     case 'expensive requests':

@@ -6,7 +6,9 @@
  *   slow and stalling disks, stopped nodes   ├───────────────────────────────────────────────┤ all faults end
  *   a hang of all or most disks                     ├─ 12 to 30 s ─┤── longer than the bound ─┤
  */
+
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
+import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
 import { impairedServiceBoundMs } from '../../invariants/service/impaired-availability.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
@@ -74,6 +76,7 @@ export function planOfImpairment(plan: RunPlan, { seed, size, faults }: Impairme
     size,
     spares: 0,
     zoning: null,
+    firstMaxLevel: FEATURE_LEVELS.max,
     clients: 2,
     maxThinkMs: 1_500,
     floodMachines: 0,

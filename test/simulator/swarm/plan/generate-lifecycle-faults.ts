@@ -28,6 +28,7 @@ const PERCENT_OF = [
   // Runs only if `--faults` names it, so that it adds no time to the recorded seeds.
   ['paused clients', 0],
   ['write order', 20],
+  ['outages', 20],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -81,7 +82,8 @@ export function generateLifecycleFaults(
       kind === 'expensive requests' ||
       kind === 'faulty minority' ||
       kind === 'paused clients' ||
-      kind === 'write order'
+      kind === 'write order' ||
+      kind === 'outages'
     ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }

@@ -7,6 +7,7 @@ import type { StateLimits } from '../../../../src/kv/cost/limits.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
 import type { NodeLimits } from '../../../../src/server/config/settings.ts';
+import { FEATURE_LEVELS, INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { RandomSource } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
@@ -79,7 +80,7 @@ export interface PlanOptions {
   readonly protocols?: RunPlan['protocols'];
   /**
    * `often` adds clients that write keys with a time to live. It does not change the faults of a seed.
-   * @default 'never'
+   * @default 'often' in a seed with a wrong clock or an upgrade; otherwise 'never'
    */
   readonly expiry?: 'often' | 'never';
   /** The kinds of faults that the plan may contain. @default all kinds */
@@ -194,7 +195,7 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     size,
     initialMembers: options.size,
   });
-  const faults = [
+  const all = [
     ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
     ...edges.faults,
     ...(zones === null ? [] : generateZoneFaults(source, zones, { rounds, size })),
@@ -204,7 +205,13 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
       size: options.size,
     }),
   ];
-  const nodes = faults.some(removesMembers) ? size + SPARE_NODE_COUNT : edges.grown;
+  const nodes = all.some(removesMembers) ? size + SPARE_NODE_COUNT : edges.grown;
+  // A cluster that can be left with a single voter must trust that voter's clock.
+  const keepsVoters =
+    nodes >= 3 && nodes === edges.initialMembers && zones === null && !hasKind(all, 'restored backup');
+  const faults = all.filter(({ spec }) => keepsVoters || spec.kind !== 'wrong clock');
+  const { expiry = hasKind(faults, 'wrong clock') || hasKind(faults, 'other version') ? 'often' : 'never' } =
+    options;
   const zoning = zones === null ? null : buildZoneLayout(zones, { timing });
   const tuning = scaleReplicationWindow(zoning, source.stream('tuning').pick(TUNINGS));
   const scaling = source.stream('near the byte limits');
@@ -217,11 +224,12 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     size: edges.initialMembers,
     spares: nodes - edges.initialMembers,
     zoning,
+    firstMaxLevel: hasKind(faults, 'other version') ? INITIAL_FEATURE_LEVEL : FEATURE_LEVELS.max,
     timing,
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
     locks: locks !== 'never',
-    hasExpiringKeys: options.expiry === 'often',
+    hasExpiringKeys: expiry === 'often',
     protocols: options.protocols ?? 'websocket',
     hasArchive:
       options.protocols === 'all' || (extras !== 'never' && source.stream('archive').chance(ARCHIVE_PERCENT)),
@@ -244,6 +252,10 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     readLevels: reads === 'every' ? BOUNDED_READ_LEVELS : [],
     faults,
   };
+}
+
+function hasKind(faults: readonly ScheduledFault[], kind: FaultKind): boolean {
+  return faults.some(({ spec }) => spec.kind === kind);
 }
 
 function splitIntoFaultRounds(durationMs: number, kinds: readonly FaultKind[]): readonly FaultRound[] {

@@ -98,6 +98,8 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'broken transfer':
     case 'other members':
     case 'other version':
+    case 'wrong clock':
+    case 'outages':
     case 'growth':
     case 'second init':
     case 'emptied directories':

@@ -31,6 +31,8 @@ export interface RunPlan extends HeavyLoad {
   readonly spares: number;
   /** null if the nodes have no zones. */
   readonly zoning: ZoneLayout | null;
+  /** The highest feature level of the version with which all nodes begin. */
+  readonly firstMaxLevel: number;
   readonly timing: RaftTiming;
   /** The number of client machines. Each runs a few clients. */
   readonly clients: number;

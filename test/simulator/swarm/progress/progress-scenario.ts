@@ -56,7 +56,6 @@ export abstract class ProgressScenario extends OperatorScenario {
   protected maxKeyLatenessMs = MAX_LATENESS_MS;
   /** The highest lateness that an abandoned lease has reached. */
   protected peakLeaseLatenessMs = 0;
-  readonly #situations = new Map<string, number>();
   /** The sum of all allowances, including the part of the current one that is still to come. */
   #allowedMs = 0;
   #allowedUntilMs = 0;
@@ -73,16 +72,12 @@ export abstract class ProgressScenario extends OperatorScenario {
   protected abstract maxLeaseLatenessMs(): number;
 
   protected override counts() {
-    const situations = Object.fromEntries(this.#situations);
+    const situations = Object.fromEntries(this.situations);
     return { operations: this.#callCount, committed: this.#appliedIndex, situations };
   }
 
   protected override check(seen: Observation): void {
     if (seen.type === 'applied') this.#appliedIndex = Math.max(this.#appliedIndex, seen.entry.index);
-  }
-
-  protected count(situation: string): void {
-    this.#situations.set(situation, (this.#situations.get(situation) ?? 0) + 1);
   }
 
   protected get steadyMs(): number {

@@ -2,9 +2,11 @@
  * The invariants of a queue, checked against what its producer and its workers see. Times are the simulator's
  * true time.
  */
+
 import type { Job } from '../../../../src/client/coordination/queue-job.ts';
 import { ABANDONED_ERROR } from '../../../../src/ops/queue-records.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { maxSkewGainMs } from '../../model/time-of-day.ts';
 
 export const MAX_ATTEMPTS = 3;
 export const BACKOFF_MS = 150;
@@ -89,7 +91,7 @@ export class QueueInvariants {
   }
 
   onPush(name: string, origin: JobOrigin, delayMs: number): void {
-    const earliestMs = this.#now() + delayMs;
+    const earliestMs = this.#now() + delayMs - maxSkewGainMs(delayMs);
     this.#jobs.set(name, {
       origin,
       push: 'unknown',

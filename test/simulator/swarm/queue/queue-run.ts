@@ -2,24 +2,29 @@
  * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile
  * workers die, stop and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is
  * restored from a backup. The same workers run a schedule. After the faults, a worker stops during a burst of
- * writes.
+ * writes. Half of the runs begin with an upgrade from version 0.3.
  */
+
 import type { Job } from '../../../../src/client/coordination/queue-job.ts';
 import { createDb, type Db } from '../../../../src/client/db.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
-import type { Entry } from '../../../../src/raft/index.ts';
+import type { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
+import { ModelAudit } from '../checks/model-audit.ts';
 import { BackupRestorer } from '../faults/backup-restorer.ts';
+import { MixedVersions } from '../faults/mixed-versions.ts';
 import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
 import { BURST_LATENCY_MS, checkStopDuringBurst, MAX_IN_FLIGHT } from './bursts.ts';
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_WINDOW_MS, PARKED_QUEUE_NAME, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
+import { RollingUpgrade } from './rolling-upgrade.ts';
 import { CLOCK_SKEWS_MS, LAST_TICK_KEY, Ticks } from './ticks.ts';
 import { WorkerHost } from './worker-host.ts';
 
@@ -51,8 +56,12 @@ export class QueueRun extends OperatorScenario {
   });
   readonly #workers = new Set<Program>();
   readonly #programs: Program[] = [];
-  /** The committed log of the first cluster. */
-  readonly #log: Entry[] = [];
+  /** Follows the first cluster. */
+  readonly #model = new ModelAudit(this.nodes);
+  readonly #versions = new MixedVersions(this.nodes, () => this.nodes);
+  readonly #upgrade = this.#drawUpgrade();
+  /** The fault that strikes when the new level is proposed. */
+  #faultAtRaise: Promise<void> | undefined;
   #isRestored = false;
   #hasFaults = true;
 
@@ -66,11 +75,37 @@ export class QueueRun extends OperatorScenario {
 
   protected override counts() {
     const { names, counts } = this.#invariants;
-    return { operations: names.length, committed: this.#log.length, situations: Object.fromEntries(counts) };
+    return {
+      operations: names.length,
+      committed: this.#model.log.length,
+      situations: Object.fromEntries(counts),
+    };
   }
 
   protected override check(seen: Observation): void {
-    if (seen.type === 'applied' && !this.#isRestored) this.#log[seen.entry.index - 1] = seen.entry;
+    if (this.#isRestored) return;
+    this.#model.observe(seen, this.kernel.now());
+    this.#versions.observe(seen, this.kernel.now());
+    if (!this.#versions.isRaiseProposed) return;
+    this.#faultAtRaise ??= this.#upgrade?.onRaiseProposed().catch(this.kernel.fail);
+  }
+
+  override ended(node: SimulatedNode, error: QuorateError | null): void {
+    if (!this.#versions.upgradeIfTooOld(node, error?.code ?? '')) super.ended(node, error);
+  }
+
+  #drawUpgrade(): RollingUpgrade | null {
+    const draws = this.random.stream('upgrade');
+    if (draws.chance(50)) return null;
+    return new RollingUpgrade({
+      nodes: this.nodes,
+      versions: this.#versions,
+      invariants: this.#invariants,
+      draws,
+      pause: (ms) => this.operator.pause(ms),
+      injectNodeFault: () => this.injectFault(this.draws.pick(NODE_FAULTS)),
+      injectWorkerFault: () => this.#injectWorkerFault(),
+    });
   }
 
   protected override async play(): Promise<void> {
@@ -89,6 +124,7 @@ export class QueueRun extends OperatorScenario {
       fail: this.kernel.fail,
     }).check();
     await this.#checkBurst();
+    this.#model.check();
   }
 
   async #checkBurst(): Promise<void> {
@@ -109,20 +145,26 @@ export class QueueRun extends OperatorScenario {
   }
 
   async #injectFaults(): Promise<void> {
+    await this.#upgrade?.run();
+    await this.#faultAtRaise;
     const emptiedAt = this.draws.below(FAULTS);
     const restoredAt = this.draws.below(FAULTS + 2);
     for (let fault = 0; fault < FAULTS; fault += 1) {
       await this.operator.pause(this.draws.pick([200, 500, 1_500]));
-      const worker = this.draws.pick([...this.#workers]);
-      if (this.draws.chance(45)) {
-        this.#replace(worker, this.draws.pick(['killed', 'killed', 'stopped'] as const));
-      } else {
-        worker.machine.stall(this.draws.between(100, 3 * TTL_MS));
-      }
+      this.#injectWorkerFault();
       if (fault === restoredAt) await this.#restore();
       else await this.injectFault(fault === emptiedAt ? 'empty' : this.draws.pick(NODE_FAULTS));
     }
     this.#hasFaults = false;
+  }
+
+  #injectWorkerFault(): void {
+    const worker = this.draws.pick([...this.#workers]);
+    if (this.draws.chance(45)) {
+      this.#replace(worker, this.draws.pick(['killed', 'killed', 'stopped'] as const));
+    } else {
+      worker.machine.stall(this.draws.between(100, 3 * TTL_MS));
+    }
   }
 
   /**
@@ -144,10 +186,10 @@ export class QueueRun extends OperatorScenario {
         snapshotChunkBytes: NO_HEAVY_LOAD.snapshotChunkBytes,
         recording: { kernel, fail: kernel.fail, note: (line) => this.note(line) },
         aheadMs: () => 0,
-        log: () => this.#log,
+        log: () => this.#model.log,
         restored: resolve,
       });
-      restorer.restore(this.#log, nodes, nodes);
+      restorer.restore(this.#model.log, nodes, nodes);
     });
     this.#invariants.count('restored queues');
     this.#workers.clear();

@@ -1,7 +1,6 @@
 import type { Kernel } from '../../kernel/kernel.ts';
+import { trueTimeOfDayMs } from '../../model/time-of-day.ts';
 import { ClientHost } from '../../workload/recording/simulated-client.ts';
-
-const START_OF_RUN_MS = Date.parse('2027-01-01T00:00:00Z');
 
 /** A client machine that can die or stall, and whose time of day can be wrong. */
 export class WorkerHost extends ClientHost {
@@ -18,7 +17,7 @@ export class WorkerHost extends ClientHost {
   }
 
   override wallNow(): number {
-    return START_OF_RUN_MS + super.wallNow() + this.#skewMs;
+    return trueTimeOfDayMs(this.#kernel) + this.#skewMs;
   }
 
   override get isAlive(): boolean {

@@ -11,8 +11,8 @@ import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
+import { SIMULATION_EPOCH_MS } from '../../model/time-of-day.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
 import { ReachableMajority, type ReachableMajorityDeps } from './reachable-majority.ts';
 import type { BootstrapRequestContext, RecoveryInvariants } from './recovery-invariants.ts';
 

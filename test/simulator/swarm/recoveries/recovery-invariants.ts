@@ -15,8 +15,8 @@ import {
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { checkBlackBox } from '../../linearizability/black-box.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
+import { SIMULATION_EPOCH_MS } from '../../model/time-of-day.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { type ClusterHistories, type ClusterHistory, decodeEntryRequests } from './cluster-histories.ts';

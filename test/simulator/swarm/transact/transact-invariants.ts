@@ -7,9 +7,10 @@ import type { PageOptions } from '../../../../src/client/arguments/options.ts';
 import type { Entry } from '../../../../src/raft/index.ts';
 import { decodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { beginEntry } from '../../model/clocks.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { stepRequest } from '../../model/requests.ts';
-import { advanceTime, bytesToText, EMPTY_STATE, type RecordMap } from '../../model/state.ts';
+import { bytesToText, EMPTY_STATE, type RecordMap } from '../../model/state.ts';
 
 // Guarantees: READ-5
 const SERIALIZABLE = 'a transaction commits only if its reads still hold';
@@ -87,9 +88,10 @@ export class TransactInvariants {
     if (index <= this.lastIndex) return;
     this.lastIndex = index;
     if (entry.kind !== 'command') return;
-    const { clusterTimeMs, requests } = decodeEnvelope(entry.data);
-    for (const [ordinal, request] of requests.entries()) {
-      const before = advanceTime(this.model, clusterTimeMs);
+    const batch = decodeEnvelope(entry.data);
+    this.model = beginEntry(this.model, batch);
+    for (const [ordinal, request] of batch.requests.entries()) {
+      const before = this.model;
       this.model = stepRequest(before, request, { ...DEFAULT_CONTEXT, index, term, ordinal }).state;
       this.#states.push(this.model.records);
       const receipt = this.model.records.get(RECEIPT_KEY);

@@ -7,7 +7,7 @@ import { request } from '../../kv/store.ts';
 const LOG = [
   request({ type: 'sessionOpen', ttlMs: 1_000 }),
   { ...request({ type: 'increment', key: Uint8Array.of(1), by: 1n }), session: 1n << 20n, sequence: 1 },
-].map((each, at) => ({ index: at + 1, term: 1, clusterTimeMs: 0, requests: [each] }));
+].map((each, at) => ({ index: at + 1, term: 1, rules: '0.4' as const, clusterTimeMs: 0, requests: [each] }));
 /** Too little even for the failure that the session stores. */
 const TINY = { ...STATE_LIMITS, maxAllBytes: 100 };
 

@@ -27,6 +27,7 @@ function logOf(
     term,
     proposedAtMs: atMs,
     atMs,
+    rules: '0.4',
     clusterTimeMs: atMs,
     requests: [request(operation)],
   }));

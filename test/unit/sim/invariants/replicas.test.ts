@@ -13,6 +13,7 @@ function logOf(...operations: readonly Operation[]): CommittedEntry[] {
   return operations.map((operation, at) => ({
     index: at + 2,
     term: 1,
+    rules: '0.4',
     clusterTimeMs: 1_000 * at,
     requests: [request(operation)],
   }));
@@ -21,9 +22,7 @@ function logOf(...operations: readonly Operation[]): CommittedEntry[] {
 function replicaOf(log: readonly CommittedEntry[]): StateMachine {
   const machine = createStateMachine();
   machine.apply(1, 0, []);
-  for (const { index, term, clusterTimeMs, requests } of log) {
-    machine.apply(index, clusterTimeMs, requests, term);
-  }
+  for (const entry of log) machine.applyBatch(entry, entry);
   return machine;
 }
 
@@ -112,7 +111,7 @@ function entryAt(
   clusterTimeMs: number,
   asked: CommittedEntry['requests'][number],
 ): CommittedEntry {
-  return { index, term: 1, clusterTimeMs, requests: [asked] };
+  return { index, term: 1, rules: '0.4', clusterTimeMs, requests: [asked] };
 }
 
 /** Returns the id of the session that the first request of this entry opens. */

@@ -10,6 +10,7 @@ import { ALL, bytes, compact, one, put, remove, request } from '../../kv/store.t
 const entry = (index: number, ...operations: readonly Operation[]): TimedEntry => ({
   index,
   term: 1,
+  rules: '0.4',
   clusterTimeMs: 0,
   atMs: index * 100,
   requests: operations.map(request),

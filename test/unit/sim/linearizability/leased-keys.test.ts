@@ -18,6 +18,7 @@ function logOf(...asked: readonly (Operation | CommittedRequest)[]): CommittedEn
   return asked.map((each, at) => ({
     index: at + 1,
     term: 1,
+    rules: '0.4',
     clusterTimeMs: 100 * at,
     requests: ['session' in each && 'operation' in each ? each : request(each)],
   }));

@@ -118,9 +118,18 @@ describe('a simulation plan', () => {
     });
     expect(withSome.length).toBeGreaterThan(0.2 * SEEDS.length);
     expect(withSome.length).toBeLessThan(SEEDS.length);
-    expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: EXTRA_FAULT_KINDS })))).toEqual(
-      EXTRA_FAULT_KINDS.toSorted(),
-    );
+    for (const kind of EXTRA_FAULT_KINDS) {
+      expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: [kind] })))).toEqual([kind]);
+    }
+  });
+
+  test('has a wrong clock on one node only, and not if members are removed', () => {
+    for (const seed of SEEDS) {
+      const { faults } = generatePlan(seed, { kinds: ['wrong clock'] });
+      expect(new Set(faults.map(({ spec }) => 'node' in spec && spec.node)).size).toBe(1);
+    }
+    const kinds = ['wrong clock', 'other members'] as const;
+    expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds })))).toEqual(['other members']);
   });
 });
 
