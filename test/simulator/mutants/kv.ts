@@ -281,8 +281,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     also: [
       {
         file: 'src/kv/state/new-cluster.ts',
-        find: 'const { leases, sessions, history } = state.tables;',
-        replace: 'const { leases, sessions, fences, history } = state.tables;',
+        find: 'const { leases, sessions, history, clocks } = state.tables;',
+        replace: 'const { leases, sessions, fences, history, clocks } = state.tables;',
       },
       {
         file: 'src/kv/state/new-cluster.ts',
@@ -648,17 +648,17 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     name: 'kv-key-time-too-short',
     effect: 'A key gets only four fifths of its time to live.',
     file: 'src/kv/operations/execute-operations.ts',
-    find: 'undefined : clusterTimeMs + ttlMs;',
-    replace: 'undefined : clusterTimeMs + Math.ceil(ttlMs * 0.8);',
+    find: 'state.clusterTimeMs + ttlMs',
+    replace: 'state.clusterTimeMs + Math.ceil(ttlMs * 0.8)',
     detector: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {
     name: 'kv-key-keeps-old-deadline',
     effect: 'A key that is put again with a new time to live still expires at its old deadline.',
     file: 'src/kv/tables/key-deadlines.ts',
-    find: 'if (fromMs !== undefined) this.#order.remove(deadlineText(fromMs) + text);',
+    find: 'if (fromMs !== undefined) this.#orders[clockOf(text, fromMs)].remove(deadlineText(fromMs) + text);',
     replace:
-      'if (fromMs !== undefined && toMs === undefined) this.#order.remove(deadlineText(fromMs) + text);',
+      'if (fromMs !== undefined && toMs === undefined) this.#orders[clockOf(text, fromMs)].remove(deadlineText(fromMs) + text);',
     detector: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {

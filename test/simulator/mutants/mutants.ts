@@ -5,6 +5,7 @@ import { ARCHIVE } from './archive.ts';
 import { CLIENT } from './client.ts';
 import { HISTORIES } from './histories.ts';
 import { KV } from './kv.ts';
+import { LEVELS } from './levels.ts';
 import type { Mutant } from './mutant.ts';
 import { PLACEMENT } from './placement.ts';
 import { PROGRESS } from './progress.ts';
@@ -20,6 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT,
   ...HISTORIES,
   ...KV,
+  ...LEVELS,
   ...PLACEMENT,
   ...PROGRESS,
   ...QUEUES,

@@ -132,8 +132,8 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-due-job-wakes-no-worker',
     effect: 'A job whose delay has ended waits until the next push.',
     file: 'src/kv/queues/ended-keys.ts',
-    find: 'queue.enqueue(id, queue.job(dir, id));',
-    replace: '{ queue.enqueue(id, queue.job(dir, id)); queue.wakeCount -= 1; }',
+    find: 'queue.endDelay(id);',
+    replace: '{ queue.endDelay(id); queue.wakeCount -= 1; }',
     // The busy queue never empties, so the run ends before its check of idle workers.
     detector: violates('a cluster recovers from its faults'),
   },
@@ -158,8 +158,8 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-push-wakes-all',
     effect: 'Each job costs a request of every idle worker.',
     file: 'src/kv/queues/stored-queue.ts',
-    find: '.slice(0, this.wakeCount);',
-    replace: ';',
+    find: 'chooseWorkers(this, this.wakeCount, requester);',
+    replace: "chooseWorkers(this, this.count('idle'), requester);",
     detector: violates('a push wakes at most one worker'),
   },
   {

@@ -1,0 +1,92 @@
+import type { Detector, Mutant } from './mutant.ts';
+
+function violates(kind: 'queue' | 'outages' | 'other-version', invariant: string): Detector {
+  return { simulator: { load: 'light', kinds: [kind] }, invariant };
+}
+
+/** Mutants in the change to feature level 0.4, and in the deadlines that this level measures in real time. */
+export const LEVELS: readonly Mutant[] = [
+  {
+    name: 'level-new-rules-for-old-entries',
+    effect: 'An upgraded node wakes other workers than a node of version 0.3 does for the same entry.',
+    file: 'src/kv/state-machine.ts',
+    find: 'this.#state.rules = RULES[rules];',
+    replace: 'this.#state.rules = RULES[NEWEST_RULES];',
+    detector: violates('queue', 'each entry is applied by its own rules'),
+  },
+  {
+    name: 'level-replay-by-current-rules',
+    effect:
+      'A node that restarts after the raise replays earlier entries by the new rules, and gets another state.',
+    file: 'src/server/loop/writes/applier.ts',
+    find: 'const batch = batchOf(entry);',
+    replace:
+      "const batch = { ...batchOf(entry), ...(this.#deps.peers.featureLevel() > 3 && { rules: '0.4' }) };",
+    detector: violates('queue', 'each entry is applied by its own rules'),
+  },
+  {
+    name: 'level-used-before-commit',
+    effect: 'A leader writes entries of level 0.4 while a new leader can still discard the raise.',
+    file: 'src/server/cluster/members/cluster-members.ts',
+    find: 'this.#committedMembership?.membership.level ?? 0',
+    replace: 'this.newest?.membership.level ?? 0',
+    detector: violates('outages', 'no entry has the rules of a level that is not committed'),
+  },
+  {
+    name: 'level-clock-request-to-old-node',
+    effect: 'A node of version 0.3 gets a message that it cannot decode.',
+    file: 'src/server/cluster/peers.ts',
+    find: 'if (negotiatedLevel >= LEVEL_0_4) this.clocks.linkUp(peer);',
+    replace: 'this.clocks.linkUp(peer);',
+    detector: violates('other-version', 'a node gets nothing above its feature level'),
+  },
+  {
+    name: 'level-leader-trusts-own-clock',
+    effect: 'One wrong clock starts jobs before their `runAt`, and expires keys after a failover.',
+    file: 'src/server/cluster/voter-clocks.ts',
+    find: 'const reading = id === self ? own : this.#readings.get(id);',
+    replace: 'const reading = own;',
+    detector: violates('outages', 'a job never starts early'),
+  },
+  {
+    name: 'level-outage-subtracted-twice',
+    effect: 'After a stop of ten seconds, keys expire ten seconds early.',
+    file: 'src/kv/tables/deadline-clocks.ts',
+    find: 'Math.min(gapMs, MAX_TTL_MS)',
+    replace: 'Math.min(2 * gapMs, MAX_TTL_MS)',
+    detector: violates('outages', 'a key never expires early'),
+  },
+  {
+    name: 'level-outage-not-subtracted',
+    effect: 'A key that became due during a stop of all nodes is still readable afterward.',
+    file: 'src/kv/tables/deadline-clocks.ts',
+    find: 'Math.min(gapMs, MAX_TTL_MS)',
+    replace: '0',
+    detector: violates('outages', 'an outage counts for TTLs and job delays'),
+  },
+  {
+    name: 'level-outage-counts-for-dedup-ids',
+    effect: 'A push that is repeated after an outage adds a second job.',
+    file: 'src/kv/tables/deadline-clocks.ts',
+    find: "dir === 'woken' || dir === 'dedup'",
+    replace: "dir === 'woken'",
+    detector: violates('outages', 'an outage does not count for leases, dedupIds and wake-ups'),
+  },
+  {
+    name: 'level-outage-counts-for-wake-ups',
+    effect: 'A woken worker has no time to respond after an outage.',
+    file: 'src/kv/tables/deadline-clocks.ts',
+    find: "dir === 'woken' || dir === 'dedup'",
+    replace: "dir === 'dedup'",
+    detector: violates('outages', 'an outage does not count for leases, dedupIds and wake-ups'),
+  },
+  {
+    name: 'level-run-at-ignored',
+    effect:
+      'Jobs with one `runAt` start in another order than they were pushed, by the clock of their producer.',
+    file: 'src/kv/operations/queue-operations.ts',
+    find: 'const runAtMs = state.rules.parseRunAtMs(json);',
+    replace: 'const runAtMs = undefined;',
+    detector: violates('outages', 'jobs with one runAt start in push order'),
+  },
+];
