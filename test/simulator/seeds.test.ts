@@ -36,7 +36,7 @@ const EDGES = [
   ...jobs(11, 1, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] }),
   ...jobs(4_701, 1, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
   ...jobs(4_801, 1, { minutes: 0.5, load: 'light', kinds: ['outages'] }),
-  ...jobs(4_901, 4, { minutes: 1.5, load: 'light', kinds: ['other-version', 'wrong-clock', 'slow-disk'] }),
+  ...jobs(4_901, 8, { minutes: 0.75, load: 'light', kinds: ['other-version', 'wrong-clock', 'slow-disk'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });

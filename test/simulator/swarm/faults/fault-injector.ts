@@ -128,6 +128,7 @@ export class SimulatedFaultInjector {
       case 'crash':
         return this.#crash(node, spec.crashKind);
       case 'other version':
+        if (node.levels.max === spec.maxLevel) return false;
         node.levels = { ...node.levels, max: spec.maxLevel };
         return this.#crash(node, 'kill');
       case 'left behind': {

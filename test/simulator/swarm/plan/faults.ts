@@ -237,7 +237,7 @@ export type FaultSpec =
   | { readonly kind: 'other members'; readonly target: FaultTarget }
   /**
    * Kills the node and restarts it as another software version. `maxLevel` is the highest feature level
-   * (format version) that this software supports.
+   * (format version) that this software supports. Does nothing if the node has that version.
    */
   | { readonly kind: 'other version'; readonly target: FaultTarget; readonly maxLevel: number }
   /**

@@ -30,6 +30,8 @@ const PERCENT_OF: { readonly [kind in FaultKind]?: number } = { 'other members':
  * form.
  */
 const BOOTSTRAPPED_MS = 3_000;
+/** How long a cluster waits after the last upgrade before it raises its feature level. */
+const RAISE_DELAY_MS = 10_000;
 
 /**
  * Generates random faults of the kinds in `EXTRA_FAULT_KINDS`. If `wanted` is given, only the kinds that it
@@ -78,7 +80,7 @@ export function generateFloodSettings(
 
 /** `node` is the target of all faults, if they must have the same one. */
 function generateRoundFaults(
-  { fromMs, healAtMs }: FaultRound,
+  { fromMs, healAtMs, untilMs }: FaultRound,
   kind: FaultKind,
   draws: RandomStream,
   { size, node }: { readonly size: number; readonly node: number | undefined },
@@ -88,13 +90,14 @@ function generateRoundFaults(
   // phase, to have time to act. Each phase gets only one, because several could take down a majority of the
   // nodes.
   const isLong = kind === 'broken transfer';
-  // Upgrades start in the first third of the fault phase, because the cluster waits ten seconds after an
-  // upgrade before it switches to the new formats.
+  // The level must rise during faults. So upgrades start in the first third of the fault phase, or in the last
+  // third if the wait for the raise then lasts into the next phase.
   const isUpgrade = kind === 'other version';
   const spanMs = (healAtMs - leastMs) / (isLong || isUpgrade ? 3 : 1);
+  const startMs = isUpgrade && untilMs - healAtMs < RAISE_DELAY_MS ? healAtMs - spanMs : leastMs;
   const several = (): number => (isUpgrade ? size : draws.between(1, 3));
   return Array.from({ length: isLong ? 1 : several() }, (_, position): ScheduledFault => {
-    const atMs = leastMs + draws.below(Math.max(1, Math.floor(spanMs)));
+    const atMs = Math.ceil(startMs) + draws.below(Math.max(1, Math.floor(spanMs)));
     const forMs = Math.min(draws.pick([300, 1_000, 4_000]), healAtMs - atMs);
     return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, isUpgrade ? position : node) };
   }).filter(({ forMs }) => forMs > 0);
