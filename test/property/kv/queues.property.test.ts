@@ -11,6 +11,7 @@ import {
 import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
 import { WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
+import { type BackupAge } from '../../simulator/model/restore.ts';
 import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
 import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
@@ -25,7 +26,7 @@ interface Step {
   readonly draw: Draw;
   readonly interval: Interval;
   /** What replaces the state machine before the entry: its snapshot, or a new cluster from its backup. */
-  readonly restart?: 'snapshot' | { readonly ageMs: number | undefined } | null;
+  readonly restart?: 'snapshot' | { readonly age: BackupAge } | null;
 }
 
 const LEASES = [1n, 2n, 3n];
@@ -69,7 +70,7 @@ const anyRunAtPush = fc.tuple(fc.constantFrom(-1, 0, 0, 1, 2, 30), fc.constantFr
 const anyRestart = fc.oneof(
   { weight: 30, arbitrary: fc.constant(null) },
   fc.constant('snapshot' as const),
-  fc.record({ ageMs: fc.constantFrom(undefined, undefined, 0, 250, 9_000) }),
+  fc.record({ age: fc.constantFrom<BackupAge>('unknown', 'preserve TTLs', 0, 250, 9_000) }),
 );
 
 const anyTake = fc
@@ -177,8 +178,10 @@ function compareWithModel(steps: readonly Step[], check: (state: ModelState) => 
       machine = fromSnapshot(machine);
     } else if (restart) {
       const revision = machine.revision + 1_000;
-      machine.beginNewCluster({ revision, clusterId: '0', ageMs: restart.ageMs });
-      model.restore(revision, restart.ageMs);
+      const { age } = restart;
+      const ageMs = typeof age === 'number' ? age : undefined;
+      machine.beginNewCluster({ revision, clusterId: '0', ageMs, preserveTtls: age === 'preserve TTLs' });
+      model.restore(revision, age);
       // No worker can use a lease from a backup.
       apply(
         leases.map((id) => ({ type: 'leaseRevoke', id })),

@@ -27,7 +27,7 @@ import { withClientDeadlines } from '../../simulator/model/clocks.ts';
 import type { ModelSessionLimits } from '../../simulator/model/operation-model.ts';
 import { DEFAULT_CONTEXT } from '../../simulator/model/operation-model.ts';
 import { stepEntry } from '../../simulator/model/requests.ts';
-import { restoreBackup } from '../../simulator/model/restore.ts';
+import { type BackupAge, restoreBackup } from '../../simulator/model/restore.ts';
 import type { KeyChange, ModelState } from '../../simulator/model/state.ts';
 import {
   EMPTY_STATE,
@@ -74,8 +74,8 @@ export class Reference {
   }
 
   /** Continues as a restored cluster whose ID is 0. */
-  restore(revision: Revision, ageMs: number | undefined): void {
-    this.state = restoreBackup(this.state, revision, ageMs);
+  restore(revision: Revision, age: BackupAge): void {
+    this.state = restoreBackup(this.state, revision, age);
     this.#firstRevision = revision;
   }
 

@@ -33,7 +33,7 @@ function advanceClocks(before: ModelClocks, atMs: number, { pausedMs, timeOfDay 
     if (uncountedMs >= MIN_OUTAGE_MS) outageMs = Math.min(uncountedMs, MAX_TTL_MS);
   }
   // The time of day follows cluster time for as long as that keeps it within the bounds.
-  let timeOfDayMs = before.timeOfDayMs === null ? null : before.timeOfDayMs + countedMs;
+  let timeOfDayMs = before.timeOfDayMs === null ? null : before.timeOfDayMs + countedMs + outageMs;
   if (timeOfDay !== null) {
     if (timeOfDayMs === null || timeOfDayMs < timeOfDay.earliestMs) timeOfDayMs = timeOfDay.earliestMs;
     if (timeOfDayMs > timeOfDay.latestMs) timeOfDayMs = timeOfDay.latestMs;

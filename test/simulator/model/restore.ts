@@ -6,12 +6,17 @@ import { parseQueueKey } from '../../../src/ops/queue-records.ts';
 import { clientDeadlineMs, dueRecords, TIME_OF_DAY_MARK } from './clocks.ts';
 import { bytesToText, EMPTY_STATE, type ModelState, NO_CLOCKS, withoutRecords, withRecord } from './state.ts';
 
-/** Returns the state of a new cluster that begins at `revision`. Without `ageMs`, no time has passed. */
-export function restoreBackup(backup: ModelState, revision: number, ageMs: number | undefined): ModelState {
+/** The age of a backup, if it is known and counts. */
+export type BackupAge = number | 'unknown' | 'preserve TTLs';
+
+/** Returns the state of a new cluster that begins at `revision`. */
+export function restoreBackup(backup: ModelState, revision: number, age: BackupAge): ModelState {
   const clocks = backup.clocks === NO_CLOCKS ? NO_CLOCKS : { ...backup.clocks, latestTimeOfDayMs: null };
-  const clusterTimeMs = backup.clusterTimeMs + (ageMs ?? 0);
+  const clusterTimeMs = backup.clusterTimeMs + (typeof age === 'number' ? age : 0);
   const aged = { ...backup, clocks, clusterTimeMs, txnRevision: revision };
-  const { records } = ageMs === undefined ? withDelaysForRunAt(aged) : withoutDueKeys(aged);
+  let { records } = aged;
+  if (age === 'preserve TTLs') ({ records } = withDelaysForRunAt(aged));
+  if (typeof age === 'number') ({ records } = withoutDueKeys(aged));
   const { sessions } = EMPTY_STATE;
   return { ...aged, records, sessions, revision, compactRevision: revision, txnRevision: null };
 }
