@@ -95,7 +95,12 @@ export class VoterClocks {
       const reading = id === self ? own : this.#readings.get(id);
       return reading !== undefined && isPlausibleTimeOfDay(now + reading.minOffsetMs) ? reading : undefined;
     };
-    const minOffsetMs = highestQuorumValue(membership, (id) => readingOf(id)?.minOffsetMs ?? -Infinity);
+    const minOffsetMs = highestQuorumValue(membership, (id) => {
+      const reading = readingOf(id);
+      if (reading === undefined) return -Infinity;
+      // If the monotonic clock has run ahead of this node's time of day, the reading has run ahead with it.
+      return reading.minOffsetMs + Math.min(0, ownOffsetMs - reading.ownOffsetMs);
+    });
     if (!Number.isFinite(minOffsetMs)) return null;
     const maxOffsetMs = -highestQuorumValue(membership, (id) => {
       const reading = readingOf(id);
