@@ -388,4 +388,18 @@ export const REGRESSIONS: readonly Regression[] = [
     kinds: ['clock-jump', 'growth'],
     found: 'a single voter subtracted a jump of its monotonic clock from all TTLs',
   },
+  {
+    seed: 154_100_055,
+    minutes: 0.5,
+    load: 'light',
+    kinds: ['outages'],
+    found: 'a leader was reelected after its monotonic clock jumped, and subtracted the jump as an outage',
+  },
+  {
+    seed: 154_100_087,
+    minutes: 0.5,
+    load: 'light',
+    kinds: ['outages'],
+    found: 'a jump of the monotonic clock raised the lower bound for the time of day',
+  },
 ];

@@ -49,6 +49,14 @@ export const LEVELS: readonly Mutant[] = [
     detector: violates('outages', 'a job never starts early'),
   },
   {
+    name: 'level-readings-follow-clock-jump',
+    effect: 'A jump of the monotonic clock of one node is subtracted from all TTLs as an outage.',
+    file: 'src/server/cluster/voter-clocks.ts',
+    find: 'Math.min(0, ownOffsetMs - reading.ownOffsetMs)',
+    replace: '0',
+    detector: { simulator: { load: 'light', kinds: ['outages'] }, firstSeed: 154_100_055 },
+  },
+  {
     name: 'level-outage-subtracted-twice',
     effect: 'After a stop of ten seconds, keys expire ten seconds early.',
     file: 'src/kv/tables/deadline-clocks.ts',

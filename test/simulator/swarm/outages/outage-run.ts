@@ -100,7 +100,7 @@ export class OutageRun extends OperatorScenario {
     const outage = this.draws.pick(OUTAGES);
     const forMs = this.draws.pick(OUTAGES_MS);
     this.note(() => `outage: ${outage} for ${forMs} ms`);
-    const noticedAfterMs = this.#begin(outage, forMs);
+    const noticedAfterMs = this.#begin(outage, forMs, wrong);
     this.#deadlines.onOutage(forMs, noticedAfterMs);
     await this.operator.pause(forMs / 2);
     jumpClocks();
@@ -132,7 +132,7 @@ export class OutageRun extends OperatorScenario {
   }
 
   /** Begins the outage, and returns how much of it can still count as cluster time. */
-  #begin(outage: Outage, forMs: number): number {
+  #begin(outage: Outage, forMs: number, wrong: readonly SimulatedNode[]): number {
     const { nodes } = this;
     const leaders = nodes.filter(({ isLeader }) => isLeader);
     const crash = (node: SimulatedNode): void => node.crash(this.draws.pick(['kill', 'power cut'] as const));
@@ -156,8 +156,12 @@ export class OutageRun extends OperatorScenario {
         return forMs;
       case 'clock jump':
         // To the leader, a jump of its monotonic clock looks like a freeze, although no time has passed.
-        for (const node of leaders) node.jumpClock(this.draws.pick([5_000, 3_600_000]));
-        this.#deadlines.allowGain(this.#electionMs);
+        for (const node of leaders) {
+          const aheadMs = this.draws.pick([5_000, 3_600_000]);
+          node.jumpClock(aheadMs);
+          // Only a correct time of day can show the leader the difference (LEASE-6).
+          this.#deadlines.allowGain(wrong.includes(node) ? aheadMs : this.#electionMs);
+        }
         return forMs;
     }
   }
