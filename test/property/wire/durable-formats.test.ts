@@ -92,7 +92,7 @@ describe('an envelope', () => {
           weight: 1,
           operation: op,
         }));
-        expect(plainBytes(decodeEnvelope(data))).toEqual({ clusterTimeMs, requests: expected });
+        expect(plainBytes(decodeEnvelope(data))).toEqual({ rules: '0.3', clusterTimeMs, requests: expected });
       }),
       { numRuns: runs(1_000) },
     );
