@@ -40,7 +40,7 @@ import type { RecordOrder } from './state/captured-history.ts';
 import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import { NEWEST_RULES, RULES } from './state/rules.ts';
 import { KvState } from './state/state.ts';
-import { type DeadlineClocks } from './tables/deadline-clocks.ts';
+import type { DeadlineClocks } from './tables/deadline-clocks.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 

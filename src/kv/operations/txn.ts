@@ -24,7 +24,7 @@ import type {
   WriteResponse,
 } from '../contract/operation-and-query-types.ts';
 import type { PageLimits } from '../contract/request.ts';
-import { type Rules } from '../contract/rules.ts';
+import type { Rules } from '../contract/rules.ts';
 import { COST_US, type WorkCounters } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import type { Resumable } from '../entry/partially-applied-entry.ts';

@@ -21,7 +21,7 @@ import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
-import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
+import type { DeadlineClocks } from '../tables/deadline-clocks.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
 import type { ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { sampleOffset } from './load-balancing.ts';

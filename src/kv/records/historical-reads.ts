@@ -20,7 +20,7 @@ import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
-import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
+import type { DeadlineClocks } from '../tables/deadline-clocks.ts';
 import {
   inRange,
   keyAfter,

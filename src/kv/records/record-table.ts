@@ -16,7 +16,7 @@ import { withDeadline } from '../rows/record-layout.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
 import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
-import { type DeadlineClocks } from '../tables/deadline-clocks.ts';
+import type { DeadlineClocks } from '../tables/deadline-clocks.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { ALL_KEYS, keyToLatin1, type TextRange } from '../tables/key-text.ts';

@@ -6,7 +6,7 @@
 import { invariant } from '../../base/assert.ts';
 import { AccessTable } from '../access/access-table.ts';
 import { LoginTable } from '../access/login-table.ts';
-import { type Rules } from '../contract/rules.ts';
+import type { Rules } from '../contract/rules.ts';
 import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
 import type { WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';

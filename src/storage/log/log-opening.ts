@@ -9,7 +9,7 @@
 import type { DurableState } from '../../raft/contract/io.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import type { HardState, LogIndex, LogPosition, TermRun } from '../../raft/contract/types.ts';
-import { type EarlierLog } from '../contract/earlier-formats.ts';
+import type { EarlierLog } from '../contract/earlier-formats.ts';
 import { corruptError, dataLossError, unsupportedFormatError } from '../contract/errors.ts';
 import { type ChainPoint, chainStart } from '../contract/hash-chain.ts';
 import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';

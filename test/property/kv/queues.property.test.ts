@@ -11,7 +11,7 @@ import {
 import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
 import { WORKER_SAMPLE_SIZE } from '../../../src/ops/queues.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
-import { type BackupAge } from '../../simulator/model/restore.ts';
+import type { BackupAge } from '../../simulator/model/restore.ts';
 import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
 import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';

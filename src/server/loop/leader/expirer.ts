@@ -26,7 +26,7 @@ import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import type { FleetGrace } from './fleet-grace.ts';
-import { type RealTimeRecorder } from './real-time-recorder.ts';
+import type { RealTimeRecorder } from './real-time-recorder.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**

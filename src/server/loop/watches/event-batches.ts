@@ -5,7 +5,7 @@ import type { ApiResponse } from '../../../api/connection.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { MAX_PAGE_DISK_WAIT_US, type WorkMeter } from '../../../kv/cost/meter.ts';
 import type { ChangePosition, KeyChange } from '../../../kv/records/change-log.ts';
-import { type StateMachine } from '../../../kv/state-machine.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
 import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import { encodeWatchEvents } from '../../../wire/messages/watch-events.ts';

@@ -6,7 +6,7 @@ import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
-import { type RealTime } from '../../../kv/contract/request.ts';
+import type { RealTime } from '../../../kv/contract/request.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';

@@ -34,7 +34,7 @@ import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
-import { type RealTimeRecorder } from '../leader/real-time-recorder.ts';
+import type { RealTimeRecorder } from '../leader/real-time-recorder.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { AppendedWrites } from './appended-writes.ts';

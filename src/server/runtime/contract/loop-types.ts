@@ -7,7 +7,7 @@ import type { ApiResponse } from '../../../api/connection.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
-import { type TimeOfDayBounds } from '../../../kv/contract/request.ts';
+import type { TimeOfDayBounds } from '../../../kv/contract/request.ts';
 import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { DecisionLogger, EffectiveMembership, LogFetch, LogWrite } from '../../../raft/contract/io.ts';
