@@ -111,6 +111,8 @@ test('each fault is reported immediately, and no longer when it is undone', {
 test('a node whose files are moved or deleted says so, while it is idle and when a write stops it', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const node = cluster.node('n1');
+  // A new cluster writes its feature level just after it is ready.
+  await waitFor('its last write', async () => (await node.status()).level !== '0.3' || undefined);
   for (const fault of [moved(node.dataDir), replacedByCopy(node.dataDir)]) {
     const undo = await fault();
     expect(await quorate(['status', '--check', ...PATIENT, '--endpoints', node.client])).toMatchObject({
