@@ -21,6 +21,7 @@ import { withClientDeadlines } from '../../model/clocks.ts';
 import { NO_CLOCKS } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import type { TimedEntry } from './lease-expiry.ts';
+import { ONE_PAGE, SCAN } from './records.ts';
 import { applyEmptyEntriesBefore } from './replicas.ts';
 
 /**
@@ -54,8 +55,6 @@ export interface RevisionEvents {
 
 // Guarantees: SAFETY-6, WATCH-1
 const INVARIANT = 'watches report each revision once and in order';
-const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) };
-const PAGE = { maxPageRecords: 1_000_000, maxPageBytes: Number.MAX_SAFE_INTEGER };
 
 /**
  * Checks that each watch received exactly the committed changes. Changes committed after the time `dueMs` may
@@ -200,16 +199,9 @@ function stateAt(
   before: ReadonlyMap<string, KvRecord>,
   revision: Revision,
 ): ReadonlyMap<string, KvRecord> | null {
-  const read = {
-    type: 'scan',
-    range: EVERYTHING,
-    limit: 0,
-    reverse: false,
-    keysOnly: false,
-    countOnly: false,
-  } as const;
-  const query = revision === machine.revision ? read : ({ type: 'historical', revision, read } as const);
-  const response = machine.query(query, PAGE);
+  const query =
+    revision === machine.revision ? SCAN : ({ type: 'historical', revision, read: SCAN } as const);
+  const response = machine.query(query, ONE_PAGE);
   const result = response.type === 'historical' ? response.result : response;
   if (result.type !== 'scan') return null;
   return new Map(

@@ -21,12 +21,18 @@ import { QuorateError } from '../../../../src/wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import {
+  allRecordsOf,
+  describeDifference,
+  describeRecord,
+  ONE_PAGE,
+  SCAN,
+} from '../../invariants/service/records.ts';
 import { withClientDeadlines } from '../../model/clocks.ts';
 import { NO_CLOCKS } from '../../model/state.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobDeps } from '../../workload/archive-job.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { allRecordsOf, describeDifference, describeRecord, ONE_PAGE, SCAN } from './records.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
 // Guarantees: RESTORE-3

@@ -6,11 +6,11 @@ import type { StateMachine } from '../../../../src/kv/index.ts';
 import type { Entry, LogIndex } from '../../../../src/raft/index.ts';
 import { batchOf } from '../../../../src/wire/log/envelope.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
+import { allRecordsOf, describeDifference, describeRecord } from '../../invariants/service/records.ts';
 import { withClientDeadlines } from '../../model/clocks.ts';
 import { stepEntry } from '../../model/requests.ts';
 import { EMPTY_STATE } from '../../model/state.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { allRecordsOf, describeDifference, describeRecord } from './records.ts';
 
 export const FOLLOWS_ITS_RULES = 'each entry is applied by its own rules';
 /** A node's records are sampled after at least this many entries, because a sample reads all of them. */

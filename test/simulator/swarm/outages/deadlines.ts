@@ -2,9 +2,9 @@
 import type { StateMachine } from '../../../../src/kv/index.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { MAX_LATENESS_MS } from '../../invariants/service/lease-expiry.ts';
+import { ONE_PAGE } from '../../invariants/service/records.ts';
 import { MAX_SKEW_MS, maxSkewGainMs } from '../../model/time-of-day.ts';
 import { getQuery } from '../../workload/requests/keys.ts';
-import { ONE_PAGE } from '../checks/records.ts';
 
 // Guarantees: TTL-2
 const KEY_NOT_EARLY = 'a key never expires early';
