@@ -129,9 +129,9 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 }
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
-export async function readRulesFile(file: string, { stdin, stderr }: Io): Promise<RulesFile> {
+export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesFile> {
   const bytes = await (file === '-' ? buffer(stdin) : readTextBytes(file, 'the rules file'));
-  const rules = parseText(bytes, { name: inputName(file) }, (text) => {
+  return parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
     if (text.replaceAll(/^\s*#.*/gmu, '').trim() === '') {
       throw invalidArgumentError(
@@ -140,16 +140,6 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
     }
     return parseRulesFile(text, file);
   });
-  for (const [role, grants] of rules.roles) {
-    for (const grant of grants.values()) {
-      const isDirectory =
-        'keys' in grant && grant.keys.start.endsWith('/') && grant.keys.end === `${grant.keys.start}\0`;
-      if (isDirectory) {
-        stderr.write(`warning: ${role} is granted a single key ending in /; use /* for a prefix\n`);
-      }
-    }
-  }
-  return rules;
 }
 
 export function requireName(text: string): string {

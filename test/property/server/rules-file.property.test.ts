@@ -34,6 +34,9 @@ const key = fc.string({
     '\xc3\xbc',
     'b64:',
     '~lock/',
+    ...["'", ',', '?', '\\', '“', '＊', '\u200B', '\u00A0', '\u{E0001}'].map((text) =>
+      Buffer.from(text).toString('latin1'),
+    ),
   ),
   maxLength: 3,
 });
@@ -105,6 +108,37 @@ test.each([
 ])('%j is rejected', (text, problem) => {
   expect(() => parseRulesFile(text, 'f')).toThrow(`f:${problem}`);
 });
+
+test.each([
+  ['read "config/*"', 'its star is part of the key', '"config/\\u002a"'],
+  ['queue "*"', 'its star is part of the key', '"\\u002a"'],
+  ['use "app/*/db/"*', 'its star is part of the key', '"app/\\u002a/db/"*'],
+  ['read config/＊', 'its star is part of the key', '"config/\\uff0a"'],
+  ["read 'config/db'", 'only straight double quotes', `"'config/db'"`],
+  ['lock “jobs/”*', 'only straight double quotes', '"“jobs/”"*'],
+  ['read \u200Bconfig/*', 'it contains the invisible character \\u200b', '"\\u200bconfig/"*'],
+  ['read "a\u00A0b"', 'it contains the invisible character \\u00a0', '"a\\u00a0b"'],
+  ['write a,b', 'a comma or semicolon', '"a,b"'],
+  ['use $APP/*', 'variables are not expanded', '"$APP/"*'],
+  ['read config/.*', 'the only wildcard', '"config/."*'],
+  ['read node-[12]', 'the only wildcard', '"node-[12]"'],
+  ['read a..c', 'the ends of a range', '"a..c"'],
+  ['read config/', 'it names a single key', '"config/"'],
+])('%j is rejected with its cause, and with a spelling for the same keys', (permission, cause, literal) => {
+  const [word = '', pattern] = permission.split(' ');
+  const parse = () => parseRulesFile(`user app ${permission}`, 'f');
+  expect(parse).toThrow(`f:1:${11 + word.length}: ${pattern} is misleading: ${cause}`);
+  expect(parse).toThrow(`If you mean it literally, write ${literal}`);
+  const granted = parseRulesFile(`user app ${word} ${literal}`, 'f').roles.get('app');
+  expect([...(granted?.values() ?? [])]).toEqual(parseGrants(permission, ''));
+});
+
+test.each(['*', 'app.*', '"my keys/"*', "o'neil", '{user}:1', 'ü/*', 'a/../b', 'b64:AAE/', '"a".."c"'])(
+  'the pattern %s is not misleading',
+  (pattern) => {
+    expect(parseRulesFile(`user app read ${pattern}`, 'f').roles.get('app')?.size).toBe(1);
+  },
+);
 
 test('a password that was written in place of its hash is not in the error', () => {
   expect(() => parseRulesFile('user app password runner2', 'f')).toThrow(/^(?!.*runner2)/u);

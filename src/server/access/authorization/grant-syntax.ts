@@ -15,6 +15,7 @@ import { type Grant, grantTargetOf, type KeyGrant } from '../../../kv/access/rul
 import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';
+import { toUnambiguousPattern, whyPatternMisleads } from '../../config/misleading-patterns.ts';
 
 /**
  * The syntax of a permission. `argument` describes its argument for error messages, and is null if it takes
@@ -76,34 +77,63 @@ function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
   return prefixTextRange(keyToLatin1(prefix));
 }
 
+/** Returns the error for the argument of a permission in a file; null unless it is misleading. */
+export function checkPermissionArgument(pattern: string): string | null {
+  const reason = whyPatternMisleads(pattern);
+  if (reason === null) return null;
+  return `${pattern} is misleading: ${reason}. If you mean it literally, write ${toUnambiguousPattern(pattern)}`;
+}
+
+/** A permission in its shortest words. `pattern` is empty if it takes no argument. */
+interface Permission {
+  readonly word: string;
+  readonly pattern: string;
+}
+
 /** Returns the shortest words for the grants of one role, such as `use app/*` and `observe`. */
 export function formatGrants(grants: readonly Grant[]): readonly string[] {
+  return toPermissions(grants).map(({ word, pattern }) =>
+    `${word} ${toUnambiguousPattern(pattern)}`.trimEnd(),
+  );
+}
+
+/** Returns the permissions of one role that may have been written by mistake, each with the reason. */
+export function findMisleadingGrants(
+  grants: readonly Grant[],
+): readonly { readonly permission: string; readonly reason: string }[] {
+  return toPermissions(grants).flatMap(({ word, pattern }) => {
+    const reason = whyPatternMisleads(pattern);
+    return reason === null ? [] : { permission: `${word} ${pattern}`, reason };
+  });
+}
+
+function toPermissions(grants: readonly Grant[]): readonly Permission[] {
   const writable = new Set(
     grants.flatMap((grant) => (grant.permission === 'readwrite' ? grantTargetOf(grant) : [])),
   );
-  const uses = new Map<Grant, string>();
+  const uses = new Map<Grant, Permission>();
   const implied = new Set<string>();
   for (const grant of grants) {
     if (grant.permission !== 'readwrite') continue;
     const keys = formatKeyRange(grant.keys, Infinity);
     const queues = useGrants(keys)?.slice(1).map(grantTargetOf);
     if (queues?.every((target) => writable.has(target)) !== true) continue;
-    uses.set(grant, `use ${keys}`);
+    uses.set(grant, { word: 'use', pattern: keys });
     for (const target of queues) implied.add(target);
   }
   return grants.flatMap(
-    (grant) => uses.get(grant) ?? (implied.has(grantTargetOf(grant)) ? [] : formatGrant(grant)),
+    (grant) => uses.get(grant) ?? (implied.has(grantTargetOf(grant)) ? [] : toPermission(grant)),
   );
 }
 
-function formatGrant(grant: Grant): string {
-  if (!('keys' in grant)) return grant.permission;
-  const asWaitQueue = grant.permission === 'readwrite' ? formatWaitQueue(grant.keys) : null;
-  return asWaitQueue ?? `${grant.permission} ${formatKeyRange(grant.keys, Infinity)}`;
+function toPermission(grant: Grant): Permission {
+  if (!('keys' in grant)) return { word: grant.permission, pattern: '' };
+  const asWaitQueue = grant.permission === 'readwrite' ? toWaitQueuePermission(grant.keys) : null;
+  return asWaitQueue ?? { word: grant.permission, pattern: formatKeyRange(grant.keys, Infinity) };
 }
 
 /** Returns words such as `lock nightly` if they stand for exactly these keys. */
-function formatWaitQueue(keys: TextRange): string | null {
+function toWaitQueuePermission(keys: TextRange): Permission | null {
   const [, word, escaped = '', mark] = /^~(\w+)\/([^#]*)(#?)$/u.exec(keys.start) ?? [];
   const kind = WAIT_QUEUE_KINDS.find((each) => each === word);
   if (kind === undefined) return null;
@@ -113,5 +143,5 @@ function formatWaitQueue(keys: TextRange): string | null {
     Infinity,
   );
   const range = waitQueueRange(kind, text);
-  return range?.start === keys.start && range.end === keys.end ? `${kind} ${text}` : null;
+  return range?.start === keys.start && range.end === keys.end ? { word: kind, pattern: text } : null;
 }

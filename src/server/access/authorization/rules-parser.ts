@@ -26,7 +26,7 @@ import {
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
 import { closestSpelling } from '../../config/spelling.ts';
-import { PERMISSIONS } from './grant-syntax.ts';
+import { checkPermissionArgument, PERMISSIONS } from './grant-syntax.ts';
 
 interface FileUser {
   /** undefined keeps the user's present password. */
@@ -149,7 +149,7 @@ class Parser implements RulesFile {
         user.roles.add(role);
         this.#require(words, () => this.#sharedRoles.has(role), `role "${role}" is not defined`);
       } else {
-        this.#grant(name, takeGrants(words, ['role', 'password']));
+        this.#grant(name, takeCheckedGrants(words, ['role', 'password']));
         user.roles.add(name);
         const clash =
           name === ROOT
@@ -164,7 +164,7 @@ class Parser implements RulesFile {
     const role = takeName(words);
     this.#sharedRoles.add(role);
     this.#grant(role, []);
-    while (!words.isAtEnd) this.#grant(role, takeGrants(words, []));
+    while (!words.isAtEnd) this.#grant(role, takeCheckedGrants(words, []));
   }
 
   #parseToken(words: Words): void {
@@ -207,6 +207,14 @@ function takeGrants(words: Words, otherWords: readonly string[]): readonly Grant
     );
   }
   return syntax.argument === null ? syntax.grants : words.take(syntax.argument, syntax.grants);
+}
+
+/** Only files are checked. On a command line, the shell has removed the quotes that make a key literal. */
+function takeCheckedGrants(words: Words, otherWords: readonly string[]): readonly Grant[] {
+  const grants = takeGrants(words, otherWords);
+  const problem = checkPermissionArgument(words.last);
+  if (problem !== null) throw words.error(problem);
+  return grants;
 }
 
 function takeName(words: Words): string {
@@ -257,6 +265,11 @@ class Words {
 
   get isAtEnd(): boolean {
     return this.#taken === this.#words.length;
+  }
+
+  /** The last word that was taken. */
+  get last(): string {
+    return this.#words[this.#taken - 1]?.[0] ?? '';
   }
 
   /** The file, line and column of the last word that was taken. */
