@@ -16,7 +16,7 @@ const db = await connect(cluster.url);
 
 beforeEach(async () => {
   await cluster.heal();
-  await db.delete({ prefix: '' });
+  await db.delete({ all: true });
 });
 
 afterAll(async () => {

@@ -32,7 +32,7 @@ vitest.test.for([true, false])('namespaces are separate, with useKeyPrefix: %s',
   const [cleared, ...others] = ['a', 'a:b', 'a/b', 'ab'].map(
     (namespace) => new Keyv({ store: new KeyvStore(db), namespace, useKeyPrefix }),
   );
-  await db.delete({ prefix: '' });
+  await db.delete({ all: true });
   for (const keyv of [cleared, ...others]) await keyv.set('name', keyv.namespace);
   await cleared.clear();
   vitest.expect(await cleared.get('name')).toBeUndefined();

@@ -14,6 +14,7 @@ export type {
 export type { Codec } from './arguments/codec.ts';
 export { json } from './arguments/codec.ts';
 export type { CronSpec } from './arguments/cron.ts';
+export type { DeleteRange } from './arguments/delete-ranges.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type {
   Completable,
@@ -47,7 +48,7 @@ export type {
   TransactOptions,
   TtlOptions,
 } from './arguments/options.ts';
-export type { DeleteRange, Range, RangeBounds } from './arguments/ranges.ts';
+export type { Range, RangeBounds } from './arguments/ranges.ts';
 export type { StandardSchema } from './arguments/schema.ts';
 export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
 export type { DecodedValue, Value } from './arguments/values.ts';

@@ -85,7 +85,7 @@ async function nextReport(db: Db): Promise<string | undefined> {
 
 test.for(['fastify', 'nest'])('two %s servers share sessions, a rate limit and a schedule', async (name) => {
   await using db = await connect(endpoints);
-  await db.delete({ prefix: '', includeInternal: true });
+  await db.delete({ all: true, includeInternal: true });
   const first = await startServer(`out/${name}.js`);
   await nextReport(db);
   const second = await startServer(`out/${name}.js`);
@@ -113,7 +113,7 @@ test.for(['fastify', 'nest'])('two %s servers share sessions, a rate limit and a
 
 test('after each of four edits under Vite, only the newest code works on jobs', async () => {
   await using db = await connect(endpoints);
-  await db.delete({ prefix: '', includeInternal: true });
+  await db.delete({ all: true, includeInternal: true });
   await installed.write(
     'dev.mjs',
     `import { createServer } from 'vite';

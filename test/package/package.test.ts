@@ -158,7 +158,7 @@ test('the examples of README.md print what their comments say, in JavaScript and
   // Deletes all keys first, so that the second run does not find those of the first one.
   const program = examples.replace(
     /^const db = .*$/mu,
-    "$&\nawait db.delete({ prefix: '', includeInternal: true });",
+    '$&\nawait db.delete({ all: true, includeInternal: true });',
   );
   const comments = [...program.matchAll(/(?:^|\s)\/\/ (.+)$/gmu)].map(([, text]) => text);
   for (const output of await outputsOf(program)) expect(output.trimEnd().split('\n')).toEqual(comments);

@@ -80,7 +80,7 @@ const BACKENDS = {
     },
   },
   Quorate: {
-    reset: () => db.delete({ prefix: '' }),
+    reset: () => db.delete({ all: true }),
     sessions: () => new SessionStore(db),
     async disconnectedSessions() {
       const closed = await connect(cluster.url);

@@ -50,7 +50,7 @@ export async function expectToPrintComments(
   { installed, url, signal }: Surroundings,
 ): Promise<void> {
   await using db = await connect(url);
-  await db.delete({ prefix: '', includeInternal: true });
+  await db.delete({ all: true, includeInternal: true });
   await installed.write(file, code.replaceAll(/quorate:\/\/[\d.:,]+/gu, url));
   const expected = [...code.matchAll(/console\.log\(.*; \/\/ (.+)$/gmu)].map(([, text = '']) => text);
 

@@ -1,6 +1,7 @@
 /** The actions of put, touch, get, delete, scan and increment. */
 import type {
   Db,
+  DeleteRange,
   Entry,
   LockToken,
   PutOptions,
@@ -83,10 +84,10 @@ export async function getKey(db: Db, out: Output, key: string, flags: ReadFlags)
 export async function deleteKeys(
   db: Db,
   out: Output,
-  target: string | { readonly prefix: string },
+  target: string | DeleteRange,
   flags: { readonly ifRevision?: number; readonly fence?: LockToken },
 ): Promise<void> {
-  const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
+  const keys = typeof target === 'string' || 'all' in target ? target : { ...target, includeInternal: true };
   const { deleted, revision } = await db.delete(keys, flags);
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
   await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });

@@ -1,7 +1,7 @@
 /** Defines the commands for single keys and ranges of keys. */
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander';
 
-import type { LockToken } from '../../client/index.ts';
+import type { DeleteRange, LockToken } from '../../client/index.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -106,7 +106,7 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('[KEY]', '', utf8Parser('key'))
     .option('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix'))
-    .option('--all', 'delete all keys')
+    .option('--all', 'delete all keys, except those of locks and queues')
     .addOption(ifRevisionFlag())
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)
@@ -124,14 +124,14 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
     });
 }
 
-function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { readonly prefix: string } {
+function deleteTarget(key: string | undefined, flags: DeleteFlags): string | DeleteRange {
   const { prefix, all, ifRevision } = flags;
   if ([key, prefix, all].filter((each) => each !== undefined).length !== 1) {
     throw invalidArgumentError('delete requires one of KEY, --prefix PREFIX and --all');
   }
   if (key !== undefined) return key;
   if (ifRevision !== undefined) throw invalidArgumentError('--if-revision requires KEY');
-  return { prefix: prefix ?? '' };
+  return prefix === undefined ? { all: true } : { prefix };
 }
 
 export function addScanCommand(parent: Command, run: RunWithClient): Command {

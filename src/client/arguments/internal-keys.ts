@@ -23,13 +23,13 @@ function rangeOfPrefix(prefix: string): BoundedRange {
 }
 
 /**
- * Returns what a range leaves out, in key order. A range asks for internal keys if it starts in them or lies
- * within `~`.
+ * Returns what a range leaves out, in key order. A range asks for all internal keys if it lies within `~`,
+ * and otherwise only for those among which it starts.
  */
 export function hiddenRangesOf(range: KeyRange): readonly BoundedRange[] {
   const isWithinTilde = isInRange(range.start, TILDE) && !isInRange(TILDE.end, range);
-  if (isWithinTilde || isInAnyRange(range.start, INTERNAL)) return [];
-  return INTERNAL.filter(({ start }) => isInRange(start, range));
+  if (isWithinTilde) return [];
+  return INTERNAL.filter((keys) => isInRange(keys.start, range) && !isInRange(range.start, keys));
 }
 
 export function isInRange(key: Bytes, { start, end }: KeyRange): boolean {

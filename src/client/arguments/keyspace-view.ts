@@ -8,12 +8,13 @@ import { messageOf } from '../../wire/thrown.ts';
 import { checkBoolean } from './checked-options.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
+import { checkDeleteBounds, type DeleteRange, expandAll } from './delete-ranges.ts';
 import { Entry, type EntrySource } from './entry.ts';
 import { type BoundedRange, hiddenRangesOf, visibleSubranges } from './internal-keys.ts';
 import type { Key } from './keys.ts';
 import { keyBytes, keyText, rangeBoundBytes } from './keys.ts';
-import type { DeleteRange, Range } from './ranges.ts';
-import { checkDeleteEnd, keyOrRangeToWire, rangeAfter, toKeyRange } from './ranges.ts';
+import type { Range } from './ranges.ts';
+import { keyOrRangeToWire, rangeAfter, toKeyRange } from './ranges.ts';
 import type { Value } from './values.ts';
 import { valueBytes } from './values.ts';
 
@@ -119,10 +120,11 @@ export class KeyspaceView<In, Out> {
     return visibleSubranges(this.target(target), this.hiddenIn(target));
   }
 
-  /** Returns the same as `parts`, but rejects a range whose `end` is missing or empty. */
+  /** Returns the same as `parts`, for a delete. Every way to delete a range must call this method. */
   partsToDelete(target: Key | DeleteRange): readonly KeyRange[] {
-    const parts = this.parts(target);
-    checkDeleteEnd(target);
+    if (typeof target === 'string' || isBytes(target)) return this.parts(target);
+    const parts = this.parts(expandAll(target));
+    checkDeleteBounds(target, this.prefixText);
     return parts;
   }
 

@@ -9,7 +9,7 @@ import { compareKeys, keyBytes, rangeBoundBytes } from './keys.ts';
 /**
  * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }`
  * selects the keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper
- * bound. A delete requires `end`; see {@link DeleteRange}.
+ * bound. A delete is stricter; see {@link DeleteRange}.
  */
 export type Range = RangeBounds & {
   /**
@@ -21,22 +21,6 @@ export type Range = RangeBounds & {
    */
   readonly includeInternal?: boolean | undefined;
 };
-
-/**
- * A range to delete: `{ prefix }`, or `{ start, end }` with an `end` that is not empty. Unlike in a read,
- * `end` has no default, so that an unset variable cannot delete all keys after `start`.
- */
-export type DeleteRange = Range &
-  (
-    | {
-        /** Deletes the keys that begin with this prefix. */
-        readonly prefix: Key;
-      }
-    | {
-        /** The end of the range (exclusive). */
-        readonly end: Key;
-      }
-  );
 
 /** The bounds of a range. Keys are ordered byte by byte. */
 export type RangeBounds =
@@ -98,16 +82,6 @@ function toRangeEnd(end: Key, maxKeyBytes: number | undefined, prefix: Uint8Arra
   const isLast = rangeBoundBytes(end, maxKeyBytes).length === 0;
   if (!isLast || prefix === undefined) return rangeBoundBytes(end, maxKeyBytes, prefix);
   return prefixRange(prefix).end ?? prefix;
-}
-
-/** Throws if `target`, which must be a valid key or range, has a `start` but no upper bound. */
-export function checkDeleteEnd(target: Key | Range): void {
-  if (typeof target === 'string' || isBytes(target) || 'prefix' in target) return;
-  if ((target.end ?? '').length > 0) return;
-  throw invalidArgumentError(
-    'a range delete requires "end", which is missing or empty',
-    'set "end" to the first key to keep, or delete by "prefix"',
-  );
 }
 
 /** Converts a single key or a range to a `KeyRange`. For a single key, `end` is null. */

@@ -25,6 +25,7 @@ import {
   withoutIndex,
 } from '../arguments/checked-options.ts';
 import { type Codec, checkCodec, IDENTITY_CODEC } from '../arguments/codec.ts';
+import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -40,7 +41,7 @@ import type {
   TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import type { DeleteRange, Range } from '../arguments/ranges.ts';
+import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
@@ -296,10 +297,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * Deletes a key, or atomically deletes all keys in a range. Deleting a key that does not exist is not an
    * error. A range excludes the keys of locks and queues by default; see {@link Range}.
    *
-   * @param target - A single key, or a range.
+   * @param target - A single key, a range, or `{ all: true }`.
    * @param options - Conditions (only for a single key) and a fencing token.
    * @throws
-   * - `INVALID_ARGUMENT` if a range has a `start`, and its `end` is missing or empty.
+   * - `INVALID_ARGUMENT` if a bound of the range is missing or empty; see {@link DeleteRange}.
    * - `CONFLICT` if a condition such as `ifRevision` does not hold.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */

@@ -25,6 +25,7 @@ import {
   toTtlField,
   withoutIndex,
 } from '../arguments/checked-options.ts';
+import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { visibleSubranges } from '../arguments/internal-keys.ts';
 import {
@@ -41,7 +42,7 @@ import type { Key } from '../arguments/keys.ts';
 import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
 import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
-import type { DeleteRange, Range } from '../arguments/ranges.ts';
+import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
@@ -393,7 +394,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    *
    * @param target - A single key, or a range. A range excludes the keys of locks and queues by default.
    * @throws `INVALID_ARGUMENT` if `target` is a key that this transaction has incremented, or a range with a
-   *   `start` whose `end` is missing or empty.
+   *   missing or empty bound; see {@link DeleteRange}.
    * @example
    * ```ts
    * await db.transact((tx) => {

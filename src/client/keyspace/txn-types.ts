@@ -1,6 +1,8 @@
 /**
  * The types of transactions and their results. The type of each result is derived from the type of its step.
  */
+
+import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { JobOptions, Pushable } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -14,7 +16,7 @@ import type {
   SequentialOption,
   TtlOptions,
 } from '../arguments/options.ts';
-import type { DeleteRange, Range, RangeBounds } from '../arguments/ranges.ts';
+import type { Range, RangeBounds } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { DeleteRange } from '../arguments/ranges.ts';
+import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import { START_DEADLINE } from '../arguments/start-deadline.ts';
 import type { Namespace } from '../namespace.ts';
 

@@ -66,7 +66,7 @@ test('a command is terminated when all keys are deleted, because another client 
   await withCluster(async (db, at) => {
     await using holder = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.waitForStdout(/"name":"jobs"/u);
-    await db.delete({ prefix: '', includeInternal: true });
+    await db.delete({ all: true, includeInternal: true });
     expect(await holder.ended).toMatchObject({ code: 8, err: expect.stringContaining('error[LOCK_LOST]') });
   });
 });

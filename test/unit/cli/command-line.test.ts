@@ -180,7 +180,7 @@ describe('export and import', () => {
     await db.put('later', '');
     const file = path.join(home, 'keys.jsonl');
     expect(await quorate(`export ${file} --revision ${revision}`)).toMatchObject({ code: 0, out: '152\n' });
-    await db.delete({ prefix: '', includeInternal: true });
+    await db.delete({ all: true, includeInternal: true });
     expect(await quorate('import -', await readFile(file))).toMatchObject({ code: 0, out: '152\n' });
     expect(await contents()).toEqual(before);
     await db.put('k/1', 'mine');
@@ -297,10 +297,12 @@ describe('contexts', () => {
   });
 });
 
-test('commands on all keys include those of locks and queues', async () => {
+test('reads of all keys include those of locks and queues, and delete --all leaves them', async () => {
   store.put('~lock/x#1', 'holder');
   expect((await quorate('scan')).out).toContain('~lock/x#1');
   expect((await quorate('scan --count')).out.trim()).toBe('1');
   expect((await quorate('txn', '{"do":[{"count":{"prefix":""}}]}')).out).toContain('"results":[1]');
+  store.put('own', '1');
   expect((await quorate('delete --all')).out.trim()).toBe('1');
+  expect((await quorate('scan --keys-only')).out.trim()).toBe('~lock/x#1');
 });

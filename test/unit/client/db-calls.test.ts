@@ -62,7 +62,7 @@ test('delete takes a key, a prefix or a range', async () => {
   expect(result.previous.map((entry) => entry.key)).toEqual(['a']);
   await db.delete({ prefix: 'a' });
   await db.delete({ start: 'a', end: 'c' });
-  await db.delete({ prefix: '', includeInternal: true });
+  await db.delete({ all: true, includeInternal: true });
   expect(node.writes.map((message) => rangeOf(operationOf(message)))).toEqual(['a', 'a..b', 'a..c', '..']);
 });
 

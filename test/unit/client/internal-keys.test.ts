@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { connect, type Db, type DeleteRange, type Entry } from '../../../src/client/index.ts';
+import { connect, type Db, type DeleteRange, type Entry, type Range } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
 
 const ALL = { prefix: '' };
@@ -23,11 +23,12 @@ async function keysOf(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<
   return keys;
 }
 
-test.each<[DeleteRange, readonly string[]]>([
-  [ALL, OWN],
+test.each<[Range & DeleteRange, readonly string[]]>([
+  [{ start: '\0', end: Uint8Array.of(0xff) }, OWN],
   [{ start: '~home', end: Uint8Array.of(0xff) }, OWN.slice(2)],
   [{ start: 'a', end: '~lock/y' }, OWN.slice(0, 4)],
-  [{ ...ALL, includeInternal: true }, EVERY],
+  [{ start: '~lock/', end: Uint8Array.of(0xff) }, [...INTERNAL.slice(3, 6), ...OWN.slice(4)]],
+  [{ start: '\0', end: Uint8Array.of(0xff), includeInternal: true }, EVERY],
   [{ prefix: '~' }, EVERY.slice(1, -1)],
   [{ prefix: '~lock/' }, INTERNAL.slice(3, 6)],
 ])('all calls agree on the keys of %o', async (range, keys) => {
@@ -56,7 +57,7 @@ test('a step that deletes everything leaves locks and jobs', async () => {
   await withKeys(async (db) => {
     const lock = await db.lock('held');
     await db.queue('jobs').push('1');
-    const { results } = await db.txn({ do: [{ delete: ALL, fence: lock }, { scan: ALL }] });
+    const { results } = await db.txn({ do: [{ delete: { all: true }, fence: lock }, { scan: ALL }] });
     expect(results).toMatchObject([{ deleted: OWN.length }, { entries: [], more: false }]);
     expect([(await db.verify(lock)).holds, (await db.queue('jobs').counts()).waiting]).toEqual([true, 1]);
   });

@@ -59,7 +59,7 @@ async function callTransaction(tx: Transaction, call: Call, value: string): Prom
   if (method === 'count') return await tx.count(range);
   if (method === 'scan') return await pairsOf(tx.scan(range, { limit, reverse }));
   if (method === 'put') return tx.put(key, value);
-  return tx.delete(method === 'delete' ? key : { ...range, end: range.end ?? '\x7f' });
+  return tx.delete(method === 'delete' ? key : { start: range.start || '\0', end: range.end ?? '\x7f' });
 }
 
 // Guarantees: READ-5
@@ -71,7 +71,7 @@ test('a transaction behaves like its calls on a sorted map at the time of its co
   });
   await withStore([], async (db, store) => {
     const property = fc.property(anyCase, async ({ stored, calls, concurrent }) => {
-      await db.delete(ALL);
+      await db.delete({ all: true });
       const map = new Map(stored.map((key) => [key, 'stored']));
       for (const [key, value] of map) store.put(key, value);
       const pending = [...concurrent];
@@ -119,7 +119,7 @@ test('reads of a deleted range do not conflict, and the commit deletes a concurr
     store.beforeWrite = () => store.put('b', '');
     const read = await db.transact(
       (tx) => {
-        tx.delete(ALL);
+        tx.delete({ all: true });
         return Promise.all([tx.get('b'), tx.count(ALL), pairsOf(tx.scan(ALL))]);
       },
       { maxAttempts: 1 },
@@ -135,7 +135,7 @@ test('a range delete resets the counters and TTLs of the keys that are written a
     await db.transact((tx) => {
       tx.increment('a', 10);
       tx.increment('d');
-      tx.delete(ALL);
+      tx.delete({ all: true });
       tx.increment('a', 2);
       tx.increment('a', 3);
       tx.increment('b', -1, { ttlMs: 500 });
@@ -165,7 +165,7 @@ test('the fence of a transaction covers every part of a range delete', async () 
 test('a range delete is rejected after the transaction, and with a misspelled field', async () => {
   await withStore([], async (db) => {
     const finished = await db.transact((tx) => tx);
-    expect(() => finished.delete(ALL)).toThrow('already finished');
+    expect(() => finished.delete({ all: true })).toThrow('already finished');
     const misspelled = { start: 'a', end: 'b', ned: 'c' };
     await expect(db.transact((tx) => tx.delete(misspelled))).rejects.toThrow('{ ned }');
   });

@@ -27,7 +27,7 @@ test.each(Object.entries(KINDS))(
     await using other = await connect(store.node.url);
     const held = await take(db);
     const lost = once(held.lost, 'abort');
-    await other.delete({ prefix: '', includeInternal: true });
+    await other.delete({ all: true, includeInternal: true });
     await lost;
     expect(held.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
     const next = await take(other);

@@ -105,7 +105,7 @@ test('withLock releases the lock whether its function returns or throws, and rep
     await expect(db.withLock('a', () => Promise.reject(thrown))).rejects.toBe(thrown);
     expect(await leftoverKeysAndLeases(db)).toEqual([]);
     const robbed = db.withLock('a', (lock) =>
-      Promise.all([once(lock.lost, 'abort'), db.delete({ prefix: '', includeInternal: true })]),
+      Promise.all([once(lock.lost, 'abort'), db.delete({ all: true, includeInternal: true })]),
     );
     await expect(robbed).rejects.toMatchObject({
       code: 'LOCK_LOST',
