@@ -66,7 +66,7 @@ export type {
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
-export type { Job, JobInfo, JobSchedule } from './coordination/queue-job.ts';
+export type { Job, JobInfo, JobSchedule, JobScheduleRun } from './coordination/queue-job.ts';
 export type { ScheduleInfo, ScheduleOptions } from './coordination/queue-schedule.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';

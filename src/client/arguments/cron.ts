@@ -1,5 +1,5 @@
-/** Checks the cron pattern of a schedule, and finds its occurrences. croner does all date arithmetic. */
-import { Cron } from 'croner';
+/** Checks the cron pattern of a schedule, and finds its occurrences. */
+import { Cron, CronDate, CronPattern } from 'croner';
 
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -9,12 +9,13 @@ import { checkNoUnknownFields, describeValue } from './checked-options.ts';
 export interface CronSpec {
   /**
    * A cron pattern of at most 1,000 characters: `minute hour day month weekday`, optionally preceded by
-   * `second`, or a name such as `@daily`.
+   * `second`, or a name such as `@daily`. There is no year, and weekday 1 is Monday.
    */
   readonly cron: string;
 
   /**
-   * The IANA time zone of the pattern, such as `Europe/Berlin`.
+   * The IANA time zone of the pattern, such as `Europe/Berlin`, or a fixed offset such as `-05:00`.
+   * Ambiguous abbreviations such as `BST` are rejected.
    *
    * @defaultValue `'UTC'`
    */
@@ -26,6 +27,10 @@ export type CheckedCronSpec = Readonly<Record<keyof CronSpec, string>>;
 const MAX_PATTERN_LENGTH = 1_000;
 const PATTERN_HINT =
   'the fields are "[second] minute hour day month weekday", such as "0 3 * * MON-FRI" or "*/5 * * * *"';
+
+const DAY_SECONDS = 86_400;
+/** Bounds the time that `countOccurrences` blocks the event loop. */
+const MAX_COUNTED_DAYS = 1_000;
 
 const CRONER_OPTIONS = {
   // Without a year, a pattern that matches once keeps matching, so a schedule never runs out.
@@ -43,8 +48,7 @@ export function checkCronSpec(spec: CronSpec): CheckedCronSpec {
     'timezone',
   ]);
   const { cron, timezone = 'UTC' } = spec;
-  // croner would take a text with a colon for a single date.
-  if (typeof cron !== 'string' || cron.length > MAX_PATTERN_LENGTH || cron.includes(':')) {
+  if (typeof cron !== 'string' || cron.length > MAX_PATTERN_LENGTH || isDateToCroner(cron)) {
     throw invalidArgumentError(`cron must be a cron pattern, not ${describeValue(cron)}`, PATTERN_HINT);
   }
   // croner would replace an empty time zone with that of the host.
@@ -53,6 +57,15 @@ export function checkCronSpec(spec: CronSpec): CheckedCronSpec {
     throw invalidArgumentError(message);
   }
   return { cron, timezone };
+}
+
+/** croner takes a text with a colon for a single date. */
+function isDateToCroner(cron: string): boolean {
+  return cron.includes(':');
+}
+
+export function cronFields(cron: string): readonly string[] {
+  return cron.trim().split(/\s+/u);
 }
 
 /**
@@ -66,10 +79,61 @@ export function nextOccurrenceMs({ cron, timezone }: CheckedCronSpec, afterMs: n
     next = new Cron(cron, { ...CRONER_OPTIONS, timezone }).nextRun(new Date(afterMs));
   } catch (error) {
     const message = messageOf(error).replace(/^Cron\w+: /u, '');
-    // croner's own text would offer a seventh field.
-    const reason = message.includes(' parts') ? 'it must have 5 or 6 fields' : message;
+    // croner's own texts would offer a seventh field, or complain about the month of a pattern from AWS.
+    const hasYear = /\?|\d{4}/u.test(cron) && /^(?:\S+\s+){5,6}(?:\*\)?$|\d{4})/u.test(cron.trim());
+    const detail = message.includes(' parts') ? 'it must have 5 or 6 fields' : message;
+    const reason = hasYear ? `${detail} (a year field, as in AWS or Quartz, is not supported)` : detail;
     throw invalidArgumentError(`invalid cron pattern "${cron}": ${reason}`, PATTERN_HINT);
   }
   if (next === null) throw invalidArgumentError(`the cron pattern "${cron}" never matches`, PATTERN_HINT);
   return next.getTime();
+}
+
+/**
+ * Returns the number of occurrences after `afterMs`, up to and including `untilMs`; 0 for an invalid pattern.
+ * It stops after about `MAX_COUNTED_DAYS` days that have occurrences.
+ *
+ * croner would need minutes to list a month of seconds. So it finds only the first occurrence of each day, and
+ * the others follow from the pattern's hours, minutes and seconds.
+ */
+export function countOccurrences(
+  { cron, timezone }: CheckedCronSpec,
+  afterMs: number,
+  untilMs: number,
+): number {
+  const options = { ...CRONER_OPTIONS, timezone };
+  if (afterMs >= untilMs || isDateToCroner(cron) || !Cron.validate(cron, options).valid) return 0;
+  const schedule = new Cron(cron, options);
+  const pattern = new CronPattern(cron, timezone, CRONER_OPTIONS);
+  let count = 0;
+  for (let days = 0, fromMs = afterMs; days < MAX_COUNTED_DAYS; days += 1) {
+    const firstMs = schedule.nextRun(new Date(fromMs))?.getTime() ?? Infinity;
+    if (firstMs > untilMs) break;
+    const first = secondOfDay(firstMs, timezone);
+    let seconds = Math.min(DAY_SECONDS - 1 - first, Math.floor((untilMs - firstMs) / 1_000));
+    // The span must end before a daylight saving change, to which croner applies its own rules.
+    while (secondOfDay(firstMs + seconds * 1_000, timezone) !== first + seconds) seconds >>= 1;
+    count += 1 + countTimesOfDay(pattern, first + seconds) - countTimesOfDay(pattern, first);
+    fromMs = firstMs + seconds * 1_000;
+  }
+  return count;
+}
+
+function secondOfDay(timeMs: number, timezone: string): number {
+  const { hour, minute, second } = new CronDate(new Date(timeMs), timezone);
+  return hour * 3_600 + minute * 60 + second;
+}
+
+/** Returns how many times of day match the pattern, from midnight up to and including the second `last`. */
+function countTimesOfDay({ hour, minute, second }: CronPattern, last: number): number {
+  const lastHour = Math.floor(last / 3_600);
+  const lastMinute = Math.floor(last / 60) % 60;
+  const perMinute = countBelow(second, 60);
+  const inLastMinute = minute[lastMinute] ? countBelow(second, (last % 60) + 1) : 0;
+  const inLastHour = hour[lastHour] ? countBelow(minute, lastMinute) * perMinute + inLastMinute : 0;
+  return countBelow(hour, lastHour) * countBelow(minute, 60) * perMinute + inLastHour;
+}
+
+function countBelow(matches: readonly number[], end: number): number {
+  return matches.slice(0, end).filter(Boolean).length;
 }

@@ -35,6 +35,10 @@ export class JobClaim<Out> {
   outcome: JobCompletion['outcome'] | undefined;
   /** The error that was given with that end. */
   failure: { readonly error: unknown } | undefined;
+  /** For the job of a schedule, the number of occurrences that were skipped since the previous run. */
+  skipped = 0;
+  /** Whether the `Job` for the handler exists. It does not see later changes of `skipped`. */
+  hasStarted = false;
   readonly #lease: Lease;
   readonly #send: (end: JobCompletion) => void;
   /** Null once the claim has settled. */

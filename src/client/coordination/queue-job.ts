@@ -25,6 +25,15 @@ export interface JobSchedule {
   readonly dueAt: Date;
 }
 
+/** The run of a schedule, as its handler sees it. */
+export interface JobScheduleRun extends JobSchedule {
+  /**
+   * The number of occurrences that got no job between the start of the previous run and that of this one,
+   * for example because all workers were busy or down. A retry sees the same number.
+   */
+  readonly skipped: number;
+}
+
 abstract class JobData<Out> {
   /**
    * The job ID, which is unique in its queue. It is the revision of the push, such as `42`, with a suffix for
@@ -119,6 +128,8 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
  * @typeParam Out - The type of the values that reads return.
  */
 export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposable {
+  /** The schedule that added the job; `undefined` for a job from `push`. */
+  declare readonly schedule: JobScheduleRun | undefined;
   /** The number of this attempt; the first is 1. */
   readonly attempt: number;
   /** The number of failed attempts after which the job moves to the dead-letter queue. */
@@ -145,6 +156,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   constructor(context: CoordinationContext, claim: JobClaim<Out>) {
     const { entry, state, maxAttempts, waitQueue, token } = claim.job;
     super(entry, state);
+    this.schedule &&= { ...this.schedule, skipped: claim.skipped };
     this.attempt = state.attempts + 1;
     this.maxAttempts = maxAttempts;
     this.lastError = state.error;

@@ -7,6 +7,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import type { JobOptions, RetryOptions } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { NO_SKIPS, parseSkips, type Skips } from './queue-skips.ts';
 
 /** Options of `queue.schedule`. The type and the retry policy apply to each of its jobs. */
 export interface ScheduleOptions extends RetryOptions, Pick<JobOptions, 'type'>, CallOptions {}
@@ -30,7 +31,7 @@ export interface ScheduleInfo {
   readonly status: 'delayed' | 'waiting' | 'missing';
   /** The ID of the next job; `undefined` if it is missing. */
   readonly jobId: string | undefined;
-  /** The time for which the next job is due by the pattern; `undefined` if it is missing. */
+  /** The time for which the next job is due; `undefined` if it is missing. */
   readonly dueAt: Date | undefined;
   /**
    * The time from which the next job can start, by the local clock; `undefined` if it is missing. It is later
@@ -51,6 +52,7 @@ export interface ScheduleDefinition extends CheckedCronSpec {
 export interface ScheduleRecord extends ScheduleDefinition {
   /** The time for which the newest job is due, in milliseconds since 1970. */
   readonly occurrenceMs: number;
+  readonly skips: Skips;
 }
 
 /** The newest job of a schedule, as long as no worker has claimed it. */
@@ -71,7 +73,8 @@ export interface StoredSchedule {
 /** A smaller difference between a job's delay and the clock is due to latency, or to a failover. */
 export const DRIFT_TOLERANCE_MS = 2_000;
 
-const UNREADABLE: ScheduleRecord = { cron: '', timezone: '', jobOptions: {}, occurrenceMs: 0 };
+const REQUIRED_FIELDS = { cron: '', timezone: '', jobOptions: {}, occurrenceMs: 0 };
+const UNREADABLE: ScheduleRecord = { ...REQUIRED_FIELDS, skips: NO_SKIPS };
 
 export function checkScheduleName(name: string): string {
   const { schedule: maxLength } = MAX_TEXT_LENGTHS;
@@ -88,10 +91,10 @@ export function checkScheduleName(name: string): string {
 export function parseScheduleRecord(json: string): ScheduleRecord {
   try {
     const record = JSON.parse(json);
-    const hasAllFields = Object.entries(UNREADABLE).every(
+    const hasAllFields = Object.entries(REQUIRED_FIELDS).every(
       ([name, like]) => typeof record[name] === typeof like,
     );
-    return hasAllFields ? record : UNREADABLE;
+    return hasAllFields ? { ...record, skips: parseSkips(record.skips) } : UNREADABLE;
   } catch {
     return UNREADABLE;
   }

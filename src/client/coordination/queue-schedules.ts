@@ -10,13 +10,14 @@
  * No occurrence gets two jobs while clocks differ by less than `MAX_CLOCK_SKEW_MS`. Every push is conditional
  * on the schedule's record, and is for a later occurrence than the last run.
  */
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { parseJobState, storedJobId } from '../../wire/keys/queue-keys.ts';
-import { nextOccurrenceMs } from '../arguments/cron.ts';
+import { cronFields, nextOccurrenceMs } from '../arguments/cron.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { PUSH_TARGET } from '../arguments/job-options.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import { whyScheduleMisleads } from '../arguments/misleading-cron.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
 import { untraced } from '../requests/untraced.ts';
@@ -31,6 +32,7 @@ import {
   type StoredSchedule,
   toScheduleInfo,
 } from './queue-schedule.ts';
+import { countSkips, NO_SKIPS, reportSkips, type ScheduledRun } from './queue-skips.ts';
 import type { QueueStore } from './queue-store.ts';
 
 /** Returns the limits of the next request. */
@@ -44,6 +46,8 @@ interface NextJob {
   readonly stored: StoredSchedule | undefined;
   readonly definition: ScheduleDefinition;
   readonly value: Uint8Array;
+  /** The runs of the schedule that this worker has claimed. */
+  readonly runs: readonly ScheduledRun[];
 }
 
 /** The number of schedules that are read together. */
@@ -73,7 +77,12 @@ export class QueueSchedules {
   ): Promise<void> {
     // An invalid pattern is reported even during an outage.
     nextOccurrenceMs(definition, this.#wallMs());
+    const doubt = whyScheduleMisleads(definition);
     await this.#update(name, limits, async (stored) => {
+      // An application declares its schedules at every start, and must still start if one of them is stored.
+      if (doubt !== null && (stored === undefined || !hasSameTimes(stored.record, definition))) {
+        throw invalidArgumentError(doubt);
+      }
       const isIdentical =
         stored?.pending !== undefined &&
         isSameDefinition(stored.record, definition) &&
@@ -81,7 +90,7 @@ export class QueueSchedules {
       if (isIdentical) return null;
       return (lastRunMs) => [
         { put: this.#queue.key('template', name), value },
-        ...this.#pushSteps({ name, stored, definition, value }, lastRunMs),
+        ...this.#pushSteps({ name, stored, definition, value, runs: [] }, lastRunMs),
       ];
     });
   }
@@ -109,13 +118,20 @@ export class QueueSchedules {
     }
   }
 
-  /** Gives a schedule its pending job if it has none, or replaces one that failovers or an outage have postponed. */
-  async repair(name: string): Promise<void> {
+  /**
+   * Gives a schedule its pending job if it has none, or replaces one that failovers or an outage have
+   * postponed. Tells the `runs` that this worker has claimed how many occurrences were skipped.
+   */
+  async repair(name: string, runs: readonly ScheduledRun[] = []): Promise<void> {
     try {
       await this.#update(name, IN_BACKGROUND, async (stored) => {
-        if (stored === undefined || !needsRepair(stored)) return null;
+        if (stored === undefined) return null;
+        // If another client has added the next job, the record still has to show that a run took the count.
+        const takesSkips = reportSkips(stored.record.skips, runs) !== stored.record.skips;
+        if (!needsRepair(stored) && !takesSkips) return null;
         const value = await this.#template(name, IN_BACKGROUND);
-        return (lastRunMs) => this.#pushSteps({ name, stored, definition: stored.record, value }, lastRunMs);
+        const next = { name, stored, definition: stored.record, value, runs };
+        return (lastRunMs) => this.#pushSteps(next, lastRunMs);
       });
     } catch (cause) {
       if (!QuorateError.is(cause)) throw cause;
@@ -181,18 +197,20 @@ export class QueueSchedules {
   }
 
   /** Returns the steps that write a schedule's record and push its next job. */
-  #pushSteps({ name, stored, definition, value }: NextJob, lastRunMs: number): readonly TxnStep[] {
+  #pushSteps({ name, stored, definition, value, runs }: NextJob, lastRunMs: number): readonly TxnStep[] {
     const { cron, timezone, jobOptions } = definition;
     const wallMs = this.#wallMs();
-    // Unless the times change, a replacement keeps the time of the pending job, even if that is overdue.
+    const isDue = stored !== undefined && hasDueJob(stored, wallMs);
+    // A run that is due stays due, whatever changes. New times apply from the job after it.
     const occurrenceMs =
-      stored?.pending !== undefined && hasSameTimes(stored.record, definition)
+      stored?.pending !== undefined && (isDue || hasSameTimes(stored.record, definition))
         ? stored.record.occurrenceMs
         : nextOccurrenceMs(definition, Math.max(lastRunMs, wallMs));
     // If the last run is in this clock's future, waiting for the clock would stall the schedule for the whole
     // skew. Running at half the rate instead lets the clock catch up.
-    const delayMs = Math.max(0, Math.min(occurrenceMs - wallMs, 2 * (occurrenceMs - lastRunMs)));
-    const record: ScheduleRecord = { cron, timezone, jobOptions, occurrenceMs };
+    const delayMs = isDue ? 0 : Math.max(0, Math.min(occurrenceMs - wallMs, 2 * (occurrenceMs - lastRunMs)));
+    const skips = reportSkips(stored === undefined ? NO_SKIPS : countSkips(stored.record, wallMs), runs);
+    const record: ScheduleRecord = { cron, timezone, jobOptions, occurrenceMs, skips };
     const target = {
       key: this.#queue.prefixBytes,
       view: this.#keys[VIEW_PROPERTY],
@@ -261,6 +279,14 @@ function needsRepair({ pending }: StoredSchedule): boolean {
 }
 
 /**
+ * Returns whether the time of the pending job has come, by the cluster's clock or by this host's. The job may
+ * still be delayed: the leader has not moved it yet, or an outage has postponed it.
+ */
+function hasDueJob({ pending, record }: StoredSchedule, wallMs: number): boolean {
+  return pending !== undefined && ((pending.state.remainingMs ?? 0) === 0 || record.occurrenceMs <= wallMs);
+}
+
+/**
  * Returns the latest occurrence whose job may have started; 0 if there was none recently.
  *
  * If the newest job is no longer pending, it has either started or been removed. No local clock can tell
@@ -274,7 +300,7 @@ function lastRunMsOf(stored: StoredSchedule | undefined, lastRun: Entry | undefi
 }
 
 function hasSameTimes(a: ScheduleDefinition, b: ScheduleDefinition): boolean {
-  return a.cron === b.cron && a.timezone === b.timezone;
+  return cronFields(a.cron).join(' ') === cronFields(b.cron).join(' ') && a.timezone === b.timezone;
 }
 
 function isSameDefinition(a: ScheduleDefinition, b: ScheduleDefinition): boolean {

@@ -22,6 +22,7 @@ import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps } from './queue
 import { Job } from './queue-job.ts';
 import { toJobWarning } from './queue-reason.ts';
 import type { QueueSchedules } from './queue-schedules.ts';
+import { toSkipWarning } from './queue-skips.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
@@ -221,9 +222,10 @@ export class QueueWorker<Out> {
   async #advanceSchedules(claims: readonly JobClaim<Out>[]): Promise<void> {
     const names = new Set(claims.flatMap(({ job }) => job.state.schedule ?? []));
     if (names.size === 0) return;
-    const repairs = Array.from(names, (name) =>
-      this.#schedules.repair(name).catch((error: unknown) => this.#reportRepair(error)),
-    );
+    const repairs = Array.from(names, (name) => {
+      const runs = claims.filter(({ job }) => job.state.schedule === name);
+      return this.#schedules.repair(name, runs).catch((error: unknown) => this.#reportRepair(error));
+    });
     await this.#calls.waitAtMost(Promise.all(repairs), {
       timeoutMs: CLAIM_RETRY_DELAY_MS,
       signal: undefined,
@@ -367,7 +369,11 @@ export class QueueWorker<Out> {
   /** Traces an attempt until its outcome is recorded, unless its handler will not start. Never rejects. */
   async #traceAttempt(claim: JobClaim<Out>): Promise<void> {
     const job = new Job(this.#store.context, claim);
+    claim.hasStarted = true;
     if (claim.outcome !== undefined) return await this.#attempt(job, claim);
+    if (job.schedule !== undefined && job.schedule.skipped > 0 && job.attempt === 1) {
+      this.#calls.driver.warn(toSkipWarning(claim.title, job.schedule.name, job.schedule.skipped));
+    }
     const run = async (): Promise<void> => {
       await this.#attempt(job, claim);
       const loss = await claim.settled;

@@ -130,18 +130,20 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   /**
    * Creates or updates a schedule, which adds a job at the times that match a cron pattern. Every
    * instance of an application can call this at startup. An identical call only restores a missing job. Any
-   * other call also replaces the next job, unless a worker has claimed it.
+   * other call also replaces the next job, unless a worker has claimed it. A job that is due stays due, and
+   * a new pattern or time zone applies after it.
    *
    * The workers of the queue keep the schedule going. A run can overlap with the previous one. While no
-   * worker has a free slot, one job waits, and later occurrences are skipped. The handler finds the name and
-   * the time in `job.schedule`.
+   * worker has a free slot, one job waits, and later occurrences are skipped. The worker then prints a
+   * warning. The handler finds the name, the time and the number of skipped occurrences in `job.schedule`.
    *
    * @param name - The name of the schedule in this queue; 1 to 100 characters.
    * @param spec - The cron pattern and its time zone.
    * @param value - The payload of each job.
    * @param options - The type and retry policy of each job.
    * @throws `INVALID_ARGUMENT` if the pattern or the time zone is invalid, if the pattern never matches, or
-   *   if it is called inside `transact`.
+   *   if it is called inside `transact`. Also if they are misleading, such as a pattern from AWS or the time
+   *   zone `BST`, unless the schedule already has them.
    * @example
    * ```ts
    * await mails.schedule('digest', { cron: '0 7 * * *', timezone: 'Europe/Berlin' }, 'daily digest');

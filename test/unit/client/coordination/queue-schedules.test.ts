@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 
+import { countOccurrences, nextOccurrenceMs } from '../../../../src/client/arguments/cron.ts';
+import { whyScheduleMisleads } from '../../../../src/client/arguments/misleading-cron.ts';
 import { connectWithPlatform } from '../../../../src/client/connect.ts';
-import { type Db, json, type Queue, type ScheduleInfo } from '../../../../src/client/index.ts';
+import { type Db, type Job, json, type Queue, type ScheduleInfo } from '../../../../src/client/index.ts';
 import { encoder } from '../../../../src/wire/bytes/text-coders.ts';
 import { nodePlatform } from '../../../support/node-platform.ts';
 import { waitForContenders } from '../../../support/wait-queues.ts';
@@ -22,11 +24,14 @@ let wallMs: number;
 let store: StoreNode;
 let db: Db;
 let queue: Queue;
+let warnings: Error[];
 
 beforeEach(async () => {
   wallMs = Date.parse(NOON);
   store = await StoreNode.start();
-  db = await connectWithPlatform({ ...nodePlatform, wallNow: () => wallMs }, store.node.url, {});
+  warnings = [];
+  const warn = (warning: Error) => void warnings.push(warning);
+  db = await connectWithPlatform({ ...nodePlatform, wallNow: () => wallMs, warn }, store.node.url, {});
   queue = db.queue('q', { backoffMs: HOUR_MS });
 });
 
@@ -70,6 +75,13 @@ async function runNextJob(): Promise<string | undefined> {
   const job = await queue.take(LONG_TTL);
   await job.done();
   return job.schedule?.dueAt.toISOString();
+}
+
+/** Runs the job that is due, and returns the number of skipped occurrences that it sees. */
+async function takeSkipped(): Promise<number | undefined> {
+  const job = await queue.take(LONG_TTL);
+  await job.done();
+  return job.schedule?.skipped;
 }
 
 /** Claims the waiting job like a worker that dies before it runs any of the SDK's code. */
@@ -131,7 +143,7 @@ test('a handler sees the name, the time, the type and the plain payload, after t
     },
     { ...LONG_TTL, signal: stop.signal },
   );
-  const schedule = { name: 'nightly', dueAt: new Date(TONIGHT) };
+  const schedule = { name: 'nightly', dueAt: new Date(TONIGHT), skipped: 0 };
   expect(seen).toEqual([
     { schedule, type: 'pdf', maxAttempts: 2, value: { days: 1 }, text: '{"days":1}' },
     { waiting: 0, delayed: 1, running: 1, dead: 0 },
@@ -158,6 +170,117 @@ test('a new value does not skip a run that is overdue', async () => {
   await queue.schedule('nightly', NIGHTLY, 'b');
   expect(await listed()).toMatchObject([{ status: 'waiting', dueAt: new Date(TONIGHT) }]);
   expect(await nextValue()).toBe('b');
+});
+
+test.each<[string, () => void]>([
+  ['is waiting', () => passUntil('2027-01-06T02:05:00Z')],
+  ['has been postponed by an outage', () => shiftHostClock(14 * HOUR_MS + MINUTE_MS)],
+  [
+    'is waiting, and the clock of the host is behind',
+    () => {
+      passUntil(TONIGHT);
+      shiftHostClock(-MINUTE_MS);
+    },
+  ],
+  [
+    "is due by the cluster's clock alone, and has not been moved yet",
+    () => {
+      store.clusterTimeMs += 14 * HOUR_MS + 1;
+      store.apply({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 });
+      shiftHostClock(14 * HOUR_MS - MINUTE_MS);
+    },
+  ],
+])('new times from a whole fleet apply after a run that %s', async (_, becomeDue) => {
+  await queue.schedule('nightly', NIGHTLY, 'a');
+  becomeDue();
+  const specs = [{ cron: '0 4 * * *' }, { ...NIGHTLY, timezone: 'Asia/Tokyo' }, NIGHTLY];
+  await Promise.all(specs.map((spec) => db.queue('q').schedule('nightly', spec, 'b')));
+  await queue.schedule('nightly', { cron: '0 5 * * *' }, 'c');
+  expect(await queue.counts()).toMatchObject({ waiting: 1, delayed: 0 });
+  const job = await queue.take(LONG_TTL);
+  await job.done();
+  expect([job.schedule?.dueAt, job.entry.text()]).toEqual([new Date(TONIGHT), 'c']);
+  expect(await listed()).toMatchObject([{ dueAt: new Date('2027-01-06T05:00:00Z') }]);
+});
+
+test('a pattern that differs only in whitespace changes nothing, so a due job keeps its place', async () => {
+  await queue.schedule('nightly', NIGHTLY, 'a');
+  passUntil(TONIGHT);
+  const { revision } = store;
+  await queue.schedule('nightly', { ...NIGHTLY, cron: ' 0  3\t* * *\n' }, 'a');
+  expect(store.revision).toBe(revision);
+});
+
+test('the run after a slow job sees the skipped occurrences, and its worker warns once', async () => {
+  await queue.schedule('s', EVERY_SECOND, '');
+  passUntil('2027-01-05T12:00:01Z');
+  const stop = new AbortController();
+  const seen: unknown[] = [];
+  const ends = ['2027-01-05T12:00:09Z', '2027-01-05T12:00:10Z'];
+  const handle = ({ schedule }: Job) => {
+    seen.push([schedule?.dueAt.getUTCSeconds(), schedule?.skipped]);
+    const end = ends.shift();
+    if (end === undefined) stop.abort();
+    else passUntil(end);
+  };
+  await queue.work(handle, { ...LONG_TTL, signal: stop.signal });
+  expect(seen).toEqual([
+    [1, 0],
+    [2, 7],
+    [10, 0],
+  ]);
+  const message = expect.stringContaining('schedule "s" skipped 7 occurrences');
+  expect(warnings).toMatchObject([{ name: 'QuorateWarning', code: 'SCHEDULE_SKIPPED', message }]);
+});
+
+test('after a month without workers, all attempts of the late run see every second that was skipped', async () => {
+  await queue.schedule('s', EVERY_SECOND, '', { backoffMs: 0 });
+  passUntil('2027-02-04T12:00:00Z');
+  const first = await queue.take(LONG_TTL);
+  await first.fail('failed');
+  expect([first.schedule?.skipped, await takeSkipped()]).toEqual([30 * 86_400 - 1, 30 * 86_400 - 1]);
+  expect(warnings).toHaveLength(1);
+});
+
+test('occurrences are counted by the pattern that applied at their time', async () => {
+  await queue.schedule('s', { cron: '0 * * * *' }, '');
+  passUntil('2027-01-05T16:30:00Z');
+  await queue.schedule('s', { cron: '* * * * *' }, '');
+  passUntil('2027-01-05T16:40:00Z');
+  expect(await takeSkipped()).toBe(3 + 10);
+});
+
+test('occurrences that pass while a schedule has no job are reported to its next run', async () => {
+  await queue.schedule('s', { cron: '0 * * * *' }, '', { maxAttempts: 1 });
+  passUntil('2027-01-05T13:00:00Z');
+  claimAndDie();
+  passUntil('2027-01-05T16:30:00Z');
+  await workUntilNextRunIs('2027-01-05T17:00:00.000Z');
+  passUntil('2027-01-05T17:00:00Z');
+  expect(await takeSkipped()).toBe(3);
+  passUntil('2027-01-05T18:00:00Z');
+  expect(await takeSkipped()).toBe(0);
+});
+
+test.each([
+  ['*/20 * * * * *', 'Europe/Berlin', '2027-10-30T22:10:07Z', 5],
+  ['*/7 1-3 * * *', 'Europe/Berlin', '2027-03-26T01:10:00Z', 80],
+  ['15,45 2,3 * * *', 'Europe/Berlin', '2027-03-26T00:00:00Z', 80],
+  ['15,45 1,2 * * *', 'Australia/Lord_Howe', '2027-04-02T00:00:00Z', 80],
+  ['*/10 0,23 * * *', 'America/Santiago', '2027-04-02T00:00:00Z', 80],
+  ['5,6 0 9-17 L * MON', '-05:00', '2027-01-04T15:00:05Z', 1_500],
+])('the count of "%s" in %s agrees with its single occurrences', (cron, timezone, start, hours) => {
+  const afterMs = Date.parse(start);
+  const spec = { cron, timezone };
+  const times: number[] = [];
+  for (let timeMs = afterMs; timeMs < afterMs + hours * HOUR_MS;) {
+    timeMs = nextOccurrenceMs(spec, timeMs);
+    times.push(timeMs);
+  }
+  for (const at of [0, times.length >> 1, times.length - 1]) {
+    const counts = [-1, 0].map((offsetMs) => countOccurrences(spec, afterMs, Number(times[at]) + offsetMs));
+    expect(counts).toEqual([at, at + 1]);
+  }
 });
 
 test('a change leaves a running job and a retrying one alone', async () => {
@@ -371,6 +494,18 @@ test.each<[string, unknown, string]>([
   ['s', { cron: '2030-01-01T00:00:00' }, 'cron must be a cron pattern'],
   ['s', { ...NIGHTLY, timezone: 'Mars/Olympus' }, 'IANA time zone'],
   ['s', { ...NIGHTLY, timezone: '' }, 'IANA time zone'],
+  ['s', { cron: '0 12 * * ? *' }, 'it ends with a year, as in AWS'],
+  ['s', { cron: '0 12 ? * 2-6 *' }, 'it ends with a year, as in AWS'],
+  ['s', { cron: '0 12 ? * MON-FRI *' }, 'a year field, as in AWS or Quartz, is not supported'],
+  ['s', { cron: '0 12 * * * 2027' }, 'a year field'],
+  ['s', { cron: '0 0 12 * * ? *' }, 'a year field'],
+  ['s', { cron: '0 0 12 ? * 6#3' }, 'weekday 1 is Sunday'],
+  ['s', { cron: '0 12 ? * 2-6' }, 'weekday 1 is Sunday'],
+  ['s', { cron: '? 3 * * *' }, 'picks no time'],
+  ['s', { cron: '0 0 1-7 * */7' }, 'crontab requires both'],
+  ['s', { ...NIGHTLY, timezone: 'BST' }, 'the time zone "BST" is misleading'],
+  ['s', { ...NIGHTLY, timezone: 'est' }, 'an abbreviation'],
+  ['s', { ...NIGHTLY, timezone: 'Etc/GMT+5' }, 'it means UTC-05:00'],
   ['s', { pattern: '0 3 * * *' }, 'unknown field "pattern"'],
   ['s', '0 3 * * *', 'must be an object'],
   ['', NIGHTLY, 'schedule name'],
@@ -382,6 +517,32 @@ test.each<[string, unknown, string]>([
     message: expect.stringContaining(message),
   });
   expect(store.revision).toBe(revision);
+});
+
+test('unambiguous patterns from other tools, and all IANA places, are not misleading', () => {
+  const crons = [
+    '0 0 12 * * ?',
+    '0 0 12 ? * FRI#3',
+    '0 12 ? * 0-4',
+    '0 12 * * 1-5',
+    '0 0 */2 * +MON',
+    '@daily',
+  ];
+  const zones = [...Intl.supportedValuesOf('timeZone'), 'UTC', 'GMT', 'CET', 'Etc/GMT+0', 'Japan', '-05:00'];
+  const specs = crons.flatMap((cron) => zones.map((timezone) => ({ cron, timezone })));
+  expect(specs.filter((spec) => whyScheduleMisleads(spec) !== null)).toEqual([]);
+});
+
+test('a misleading schedule of version 0.3 keeps its times, and can be declared again', async () => {
+  const spec = { cron: '0 12 * * ? *', timezone: 'BST' };
+  await db.put('~queue/q#schedule/old', JSON.stringify({ ...spec, jobOptions: {}, occurrenceMs: wallMs }));
+  await workUntilNextRunIs('2027-01-05T12:12:00.000Z');
+  await queue.schedule('old', spec, 'new value');
+  expect([await runNextJob(), await runNextJob()]).toEqual([
+    '2027-01-05T12:12:00.000Z',
+    '2027-01-05T13:12:00.000Z',
+  ]);
+  await expect(queue.schedule('old', { ...spec, cron: '0 13 * * ? *' }, '')).rejects.toThrow('misleading');
 });
 
 test('a worker reports an unreadable schedule, and repairs the others', async () => {
