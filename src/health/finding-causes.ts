@@ -270,6 +270,11 @@ const TABLE = {
     level: 'warning',
     meaning: 'The Node.js version does not support some runtime hooks, such as those that harden listeners.',
   },
+  'schedule-misleading': {
+    level: 'warning',
+    meaning:
+      'A stored schedule has a cron pattern or a time zone that probably means other times than intended.',
+  },
   'node-joining': {
     level: 'note',
     check: 'fails if the node responds',
@@ -317,6 +322,12 @@ const TABLE = {
     level: 'note',
     meaning: 'Any client that can reach a port has full read and write access (insecure mode).',
   },
+  // A key can really have such a name, and the rules do not record how it was written. So this is only a note.
+  'rule-misleading': {
+    level: 'note',
+    meaning: 'A stored access rule probably names other keys than intended, as `read "config/*"` does.',
+  },
+  'schedules-unchecked': { level: 'note', meaning: 'Not all schedules could be read within `--timeout`.' },
   'nodejs-outdated': {
     level: 'note',
     meaning: 'The Node.js version of a node is end-of-life, or too old for this version of Quorate.',

@@ -22,7 +22,10 @@ export interface ClusterAccess {
   readonly admin: AdminClient;
 }
 
-export async function fetchAccess(context: AccessContext, options: CallOptions = {}): Promise<ClusterAccess> {
+export async function fetchAccess(
+  context: RequestContext,
+  options: CallOptions = {},
+): Promise<ClusterAccess> {
   const admin = clusterClient(context);
   const { revision, changes } = await admin.call('access', {}, options);
   if (!isChangeList(changes)) {

@@ -51,6 +51,12 @@ disappear within a second. \`quorate status --check\` asks a narrower question: 
 that the table marks. With \`--without n3\`, it asks whether n3 may be stopped or erased: the other voters must be a majority, be connected to each other,
 and have none of those causes and no \`replication-lag\`.
 
+## Schedules and access rules
+
+\`doctor\` also names the stored [schedules](../guide/queues.md#recurring-jobs-with-cron) and [permissions](../operate/security.md#permissions) that would be rejected as
+new input, up to 100 of each. It needs the permission \`queue *\` for the schedules and \`all\` for the rules, and otherwise skips them. It reads for at most \`--timeout\`, and not at all
+while there is a critical problem. \`status\` and the console do not run this check.
+
 ## The next start
 
 Each node repeats the checks of a start: it reads its settings file and its TLS files, opens or creates its audit file, tries its addresses, and examines
