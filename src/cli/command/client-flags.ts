@@ -15,6 +15,7 @@ import type { Io } from '../terminal/io.ts';
 import { OUTPUT_FORMATS, Output, type OutputFormat } from '../terminal/output.ts';
 import type { CommandContext } from './context.ts';
 import { applyEnvVariables, choiceParser, envFlag, parseDirectoryPath, parseDuration } from './flags.ts';
+import { requireAllowEmpty } from './omitted-values.ts';
 
 export interface ClientFlags extends Partial<ConnectionSettings> {
   readonly timeout?: number;
@@ -153,8 +154,7 @@ const WHITESPACE = Buffer.from(' \t\r\n');
 function rejectEmptyInput(input: Uint8Array, command: Command): void {
   if (!input.every((byte) => WHITESPACE.includes(byte))) return;
   const message = `standard input is ${input.length === 0 ? 'empty' : 'only whitespace'}`;
-  const alternative = command.name() === 'put' ? "; to write an empty value, use put KEY ''" : '';
-  throw invalidArgumentError(message, `check the command that produces it${alternative}`);
+  requireAllowEmpty(command, message, 'check the command that produces it');
 }
 
 /**

@@ -3,6 +3,7 @@
  * runs, so that the mistake cannot select other data, or drop a condition.
  *
  *   typed                              received                    would mean
+ *   put k "$UNSET"                     an empty string             an erased value
  *   export --prefix "$UNSET"           an empty string             all keys
  *   put k v --user $UNSET --if-absent  a flag as the value         an unconditional write
  *   lock $UNSET -- nice ./job          the program as the name     the lock "nice"
@@ -31,12 +32,20 @@ export function rejectEmptyValues(command: Command): void {
     // Further words belong to the last argument, which is then variadic.
     const argument = registeredArguments[index] ?? registeredArguments.at(-1);
     if (word !== '' || argument === undefined || mayBeEmpty.has(argument)) continue;
-    throw invalidArgumentError(`${argument.name()} is empty`, UNSET_HINT);
+    if (argument.name() === 'VALUE') requireAllowEmpty(command, 'VALUE is empty', UNSET_HINT);
+    else throw invalidArgumentError(`${argument.name()} is empty`, UNSET_HINT);
   }
   for (const option of command.options) {
     if (command.getOptionValue(option.attributeName()) !== '' || mayBeEmpty.has(option)) continue;
     throw invalidArgumentError(`${option.long} is empty`, UNSET_HINT);
   }
+}
+
+/** Throws INVALID_ARGUMENT for the empty value or input of `command`, unless `--allow-empty` was given. */
+export function requireAllowEmpty(command: Command, message: string, hint: string): void {
+  if (command.getOptionValue('allowEmpty') === true) return;
+  const hasFlag = command.options.some(({ long }) => long === '--allow-empty');
+  throw invalidArgumentError(message, hasFlag ? `${hint}; to write an empty value, add --allow-empty` : hint);
 }
 
 /** Throws INVALID_ARGUMENT if Commander would use one of `words` in place of a missing value. */

@@ -118,7 +118,7 @@ function createCommandOutput(command: Command, { io, format, signal }: ShellCont
 }
 
 function missingInputError(command: string): QuorateError {
-  const hint = command === 'put' ? "put KEY VALUE; use '' for an empty value" : `${command} FILE`;
+  const hint = command === 'put' ? 'put KEY VALUE' : `${command} FILE`;
   return invalidArgumentError(`${command} cannot read standard input in the demo shell`, hint);
 }
 

@@ -26,15 +26,12 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .alias('set')
     .summary('Write a key')
     .description(
-      'Write a key. If VALUE is -, the value is read from standard input, byte for byte. Input that is empty or ' +
-        "only whitespace is rejected; to write an empty value, pass '' as VALUE.",
+      'Write a key. If VALUE is -, the value is read from standard input, byte for byte. If VALUE may start with a ' +
+        'dash, put -- before it, after all options.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .addArgument(
-      allowEmpty(new Argument('<VALUE>', 'the value, or - to read it from standard input')).argParser(
-        utf8Parser('value'),
-      ),
-    )
+    .argument('<VALUE>', 'the value, or - to read it from standard input', utf8Parser('value'))
+    .option('--allow-empty', 'accept an empty VALUE, or standard input that is empty or only whitespace')
     .option('--if-absent', 'only if the key does not exist (otherwise exit code 4)')
     .option('--if-present', 'only if the key exists')
     .addOption(ifRevisionFlag())
@@ -213,7 +210,9 @@ Examples:
   quorate put config/motd - < motd.txt
   quorate put jobs/7/owner me --if-absent
   quorate put sessions/42 alice --ttl 30m
-  quorate put temperature -- -4`;
+  quorate put flags/ready '' --allow-empty
+  quorate put tls/key - < key.pem
+  quorate put db/options -- "$OPTIONS"`;
 
 const TOUCH_EXAMPLES = `
 Examples:

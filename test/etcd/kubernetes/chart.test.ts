@@ -712,7 +712,7 @@ async function archiveEnd(): Promise<{ readonly toRevision: number; readonly toT
 /** Waits until the log archive has every write so far, and returns its last time. */
 async function untilArchived(): Promise<string> {
   const { revision }: { readonly revision: number } = JSON.parse(
-    await quorate('put', 'marker', '', '--output', 'json'),
+    await quorate('put', 'marker', '', '--allow-empty', '--output', 'json'),
   );
   const probe = async () => {
     const { toRevision, toTime } = await archiveEnd();

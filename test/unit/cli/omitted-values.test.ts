@@ -65,7 +65,6 @@ describe('in all commands', () => {
     }
     expect(accepted).toEqual([
       'certs --clients', // issues fewer certificates
-      'put VALUE',
       'scan PREFIX',
       'watch PREFIX',
       'lock COMMAND',
@@ -138,6 +137,14 @@ async function quorate(store: StoreNode, words: readonly string[], input = '', e
 
 test.each([
   ['put k', 'the remaining lines of a loop\n', "missing required argument 'VALUE'"],
+  [
+    'put k ',
+    '',
+    'VALUE is empty\nhint: check for an unset shell variable; to write an empty value, add --allow-empty',
+  ],
+  ['set k -- ', '', 'VALUE is empty'],
+  ['put --allow-empty  v', '', 'KEY is empty'],
+  ['put k --allow-empty', '', "missing required argument 'VALUE'"],
   ['put k -', '', 'standard input is empty'],
   ['put k -', ' \n', 'standard input is only whitespace'],
   [
@@ -174,9 +181,13 @@ test.each([
   expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 3 });
 });
 
-test("put writes '' as an empty value, and a flag takes any value after =", async () => {
+test('put writes an empty value with --allow-empty, and a flag takes any value after =', async () => {
   await using store = await StoreNode.start();
-  expect(await quorate(store, ['put', '--', '--all', ''])).toMatchObject({ code: 0 });
+  expect(await quorate(store, ['put', '--allow-empty', '--', '--all', ''])).toMatchObject({ code: 0 });
+  for (const input of ['', ' \n']) {
+    expect(await quorate(store, ['put', 'k', '-', '--allow-empty'], input)).toMatchObject({ code: 0 });
+    expect(await quorate(store, ['get', 'k'])).toMatchObject({ code: 0, out: input });
+  }
   expect(await quorate(store, ['get', '--', '--all'])).toMatchObject({ code: 0, out: '' });
   expect((await quorate(store, ['delete', '--prefix=--all'])).out.trim()).toBe('1');
 });
