@@ -1,6 +1,10 @@
 /** Runs a program as this process: its arguments, its standard streams and its exit. */
+import path from 'node:path';
+import type { Command } from 'commander';
+
 import { MAX_TIMER_MS } from '../base/clock.ts';
 import { errorWithHint } from '../wire/errors.ts';
+import { maskSecrets } from './command/secrets.ts';
 import { type AddCommands, runProgram } from './run-program.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
@@ -26,7 +30,22 @@ const STDERR_FLUSH_MS = 5_000;
 const LINGER_MS = 500;
 
 export async function runProcess(addCommands: AddCommands): Promise<void> {
-  await runAsProcess((argv, io) => runProgram(addCommands, argv, io));
+  const addAndHide: AddCommands = (program, context) => {
+    addCommands(program, context);
+    hideSecretsFromProcessList(program);
+  };
+  await runAsProcess((argv, io) => runProgram(addAndHide, argv, io));
+}
+
+/**
+ * Overwrites the arguments that other users can read, if they have a secret. The title is a single string, so
+ * it is left alone otherwise: the health check and `containerNodeAddress` parse the arguments of a node.
+ */
+function hideSecretsFromProcessList(program: Command): void {
+  const [, script = '', ...words] = process.argv;
+  const shown = maskSecrets(program, words).join(' ');
+  // A title is cut off at the length of the original arguments, in which the script may be a relative path.
+  if (shown !== words.join(' ')) process.title = `${process.argv0} ${path.basename(script)} ${shown}`;
 }
 
 /** Calls `run` with the arguments and streams of this process, and exits with the code that it returns. */

@@ -2,6 +2,7 @@
 import { type Command, CommanderError } from 'commander';
 
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
+import { shellQuote } from '../wire/bytes/printable.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
@@ -164,9 +165,7 @@ export function wantsJson(argv: readonly string[], io: Io): boolean {
 /** Returns the flags that select the cluster, for a hint that suggests another command. */
 function findClusterFlags(argv: readonly string[]): string {
   const found = [...argumentsAsLines(argv).matchAll(/^(--endpoints|--context)[=\n](.+)$/gm)];
-  return found
-    .map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? stripUrlCredentials(value) : value}`)
-    .join('');
+  return found.map(([, flag, value = '']) => ` ${flag} ${shellQuote(stripUrlCredentials(value))}`).join('');
 }
 
 /** Returns the arguments before `--`, one on each line. */

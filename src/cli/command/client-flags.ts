@@ -53,7 +53,7 @@ export function addEndpointsFlag(command: Command): Command {
     .addOption(
       envFlag(
         '--access-token <TOKEN>',
-        'authenticate with a token. Prefer the environment variable: flags are visible to other local users',
+        'authenticate with a token. Prefer the environment variable: other local users can see flags while the command starts',
       ),
     )
     .addOption(

@@ -1,5 +1,5 @@
 /** Finds the command in a command line, where options may appear before it and between its words. */
-import type { Command, Option } from 'commander';
+import type { Argument, Command, Option } from 'commander';
 
 export interface SplitCommandLine {
   /** The command that the line names, as far as its words are known. */
@@ -71,6 +71,11 @@ function needsSubcommand(command: Command): boolean {
 
 export function findCommand({ commands }: Command, word: string): Command | undefined {
   return commands.find((each) => each.name() === word || each.aliases().includes(word));
+}
+
+/** Returns the argument that receives a word. Further words belong to the last one, which is then variadic. */
+export function argumentAt({ registeredArguments }: Command, index: number): Argument | undefined {
+  return registeredArguments[index] ?? registeredArguments.at(-1);
 }
 
 /** Returns the options of a command and of all commands below it. */

@@ -8,12 +8,17 @@ import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { isPemText } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
-import { findCommand } from './command-words.ts';
+import { argumentAt, findCommand } from './command-words.ts';
 import { rejectEmptyValues, rejectShiftedWords } from './omitted-values.ts';
+import { isOptionName, isPlainWord, lacksSecret } from './secrets.ts';
 import { suggestNames } from './suggestions.ts';
 
 const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
+
+const NOT_SHOWN = '(not shown, because it may be a secret)';
+/** Commander's message for the invalid value of an option or an argument. */
+const INVALID_VALUE = /^(error: (?:option '[^']*' argument|command-argument value)) '(.*)'( is invalid.*)/su;
 
 const flagsForArgument = new WeakMap<Command, string>();
 
@@ -25,19 +30,47 @@ export function suggestFlagForArgument(command: Command, flag: string): Command 
 
 /** The class of every command, so that none can be defined without these checks and suggestions. */
 class CheckedCommand extends Command {
+  #words: readonly string[] = [];
+  /** The number of arguments before the first unknown option. It is 0 while the options are being parsed. */
+  #argumentCount = 0;
+
   override createCommand(name?: string): Command {
     return new CheckedCommand(name);
   }
 
   override parseOptions(words: string[]): ParseOptionsResult {
+    this.#words = words;
     rejectShiftedWords(this, words);
-    return super.parseOptions(words);
+    const parsed = super.parseOptions(words);
+    this.#argumentCount = parsed.operands.length;
+    return parsed;
   }
 
   /** Appends a suggestion in Commander's format, from which `toUsageError` makes the hint. */
   override error(message: string, options?: ErrorOptions): never {
     const suggestion = this.#suggestionFor(options?.code, /'([^'=]*)/u.exec(message)?.[1] ?? '');
-    return super.error(suggestion === null ? message : `${message}\n(${suggestion})`, options);
+    const shown = this.#withoutSecrets(message);
+    return super.error(suggestion === null ? shown : `${shown}\n(${suggestion})`, options);
+  }
+
+  get #lacksSecret(): boolean {
+    return lacksSecret(this, this.#words, this.#argumentCount);
+  }
+
+  /** Removes from Commander's message the words of the command line that may be secret. */
+  #withoutSecrets(message: string): string {
+    const mayQuote = (word: string): boolean => !this.#lacksSecret && isPlainWord(word);
+    return message
+      .replace(/^(error: too many arguments.*? but got \d+):.*/su, '$1')
+      .replace(/^(error: unknown option) '([^=]*).*'$/su, (_all, start: string, name: string) =>
+        !this.#lacksSecret && isOptionName(name) ? `${start} '${name}'` : `${start} ${NOT_SHOWN}`,
+      )
+      .replace(/^(error: unknown command) '(.*)'$/su, (all, start: string, name: string) =>
+        mayQuote(name) ? all : `${start} ${NOT_SHOWN}`,
+      )
+      .replace(INVALID_VALUE, (all, start: string, value: string, end: string) =>
+        mayQuote(value) ? all : start + end,
+      );
   }
 
   /** `subject` is the name of the command, option or argument that the error quotes. */
@@ -55,7 +88,9 @@ class CheckedCommand extends Command {
     }
     const flag = flagsForArgument.get(this);
     if (code !== 'commander.excessArguments' || flag === undefined) return null;
-    return didYouMean([`${this.name()} ${flag} ${this.args[0]}`]);
+    const [word = ''] = this.args;
+    const isName = !this.#lacksSecret && /^[\w.-]{1,20}$/u.test(word);
+    return didYouMean([`${this.name()} ${flag} ${isName ? word : '…'}`]);
   }
 }
 
@@ -63,12 +98,24 @@ function didYouMean(names: readonly string[]): string | null {
   return names.length === 0 ? null : `Did you mean ${names.join(' or ')}?`;
 }
 
-/** Rejects a flag that has a key in place of its path, before anything can print or store that path. */
-function rejectPemText(command: Command): void {
+/** Rejects the contents of a file in place of its path, before anything can print or store that path. */
+function rejectFileContents(command: Command): void {
+  const reject = (name: string | undefined, what: string): never => {
+    throw invalidArgumentError(`${name} does not accept ${what}`, 'pass a path instead');
+  };
+  const checkPath = (name: string | undefined, placeholder: string, text: string): void => {
+    if (!/\b(?:FILE|DIR|CERTIFICATE)\b/u.test(placeholder)) return;
+    if (isPemText(text) || /^\s*\{\s*"|\n./u.test(text)) reject(name, 'the contents of a file');
+  };
   for (const option of command.options) {
     const value: unknown = command.getOptionValue(option.attributeName());
-    if (typeof value !== 'string' || !isPemText(value)) continue;
-    throw invalidArgumentError(`${option.long} does not accept PEM text`, 'pass a path instead');
+    if (typeof value !== 'string') continue;
+    if (isPemText(value)) reject(option.long, 'PEM text');
+    checkPath(option.long, option.flags, value);
+  }
+  for (const [index, word] of command.args.entries()) {
+    const name = argumentAt(command, index)?.name() ?? '';
+    checkPath(name, name, word);
   }
 }
 
@@ -76,7 +123,7 @@ function rejectPemText(command: Command): void {
 export function createRootCommand(name: string, io: Io): Command {
   const program = new CheckedCommand(name)
     .hook('preAction', (_program, command) => rejectEmptyValues(command))
-    .hook('preAction', (_program, command) => rejectPemText(command))
+    .hook('preAction', (_program, command) => rejectFileContents(command))
     .showSuggestionAfterError(false);
   configureCommander(program, io);
   return program;
@@ -132,7 +179,7 @@ export function toUsageError(
   }
   const [sentence = '', ...more] = error.message.replace(/^error: /, '').split('\n');
   const suggestion = more.join(' ').replace(/^\((.*)\)$/, '$1 ');
-  const dashed = /unknown option '-[^-]/.test(sentence);
+  const dashed = /^unknown option (?!'--)/u.test(sentence);
   const dashes = dashed ? 'use -- before a value that starts with a dash; ' : '';
   const isSplit = error.code === 'commander.excessArguments' && !sentence.includes('Expected 0');
   const quotes = isSplit ? 'quote values that contain spaces; ' : '';
@@ -144,14 +191,12 @@ export function toUsageError(
 
 /** Rewrites Commander's message for an invalid value to the form `invalid --timeout "5": it must be …`. */
 function rewordCommanderError(sentence: string): string {
-  return (
-    sentence
-      // The value of a misspelled option may be a password.
-      .replace(/^(unknown option '(?:--[^=]*(?==)|-[up])).+/su, "$1'")
-      .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, 'invalid $1 "$2": ')
-      .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, 'invalid $2 "$1": ')
-      .replace(/\.$/u, '')
-  );
+  return sentence
+    .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, 'invalid $1 "$2": ')
+    .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, 'invalid $2 "$1": ')
+    .replace(/^option '.*?(--[\w-]+).*?' argument is invalid\. /su, 'invalid $1: ')
+    .replace(/^command-argument value is invalid for argument '(.*?)'\. /su, 'invalid $1: ')
+    .replace(/\.$/u, '');
 }
 
 /**

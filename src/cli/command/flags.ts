@@ -98,7 +98,9 @@ const NON_UTF8_HINTS = {
 export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) => string {
   return (typed) => {
     if (!typed.includes('\uFFFD')) return typed;
-    const message = `the ${what} "${typed}" is not valid UTF-8, or contains the replacement character U+FFFD`;
+    // A value may be a secret.
+    const subject = what === 'value' ? what : `${what} "${typed}"`;
+    const message = `the ${subject} is not valid UTF-8, or contains the replacement character U+FFFD`;
     throw invalidArgumentError(message, NON_UTF8_HINTS[what]);
   };
 }

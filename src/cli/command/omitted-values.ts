@@ -14,6 +14,7 @@
 import type { Argument, Command, Option } from 'commander';
 
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { argumentAt } from './command-words.ts';
 
 const UNSET_HINT = 'check for an unset shell variable';
 
@@ -27,10 +28,8 @@ export function allowEmpty<Input extends Argument | Option>(input: Input): Input
 
 /** Throws INVALID_ARGUMENT if an argument or flag of the parsed `command` is an empty string. */
 export function rejectEmptyValues(command: Command): void {
-  const { registeredArguments } = command;
   for (const [index, word] of command.args.entries()) {
-    // Further words belong to the last argument, which is then variadic.
-    const argument = registeredArguments[index] ?? registeredArguments.at(-1);
+    const argument = argumentAt(command, index);
     if (word !== '' || argument === undefined || mayBeEmpty.has(argument)) continue;
     if (argument.name() === 'VALUE') requireAllowEmpty(command, 'VALUE is empty', UNSET_HINT);
     else throw invalidArgumentError(`${argument.name()} is empty`, UNSET_HINT);

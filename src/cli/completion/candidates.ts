@@ -1,6 +1,7 @@
 /** Finds in the table of commands what can complete the last word of a line. */
 import type { Command, Option } from 'commander';
 
+import { stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import { collectOptions, findCommand, splitLine } from '../command/command-words.ts';
 import { readContexts } from '../command/contexts-file.ts';
 import { choicesOf } from '../command/flags.ts';
@@ -83,5 +84,5 @@ function contextNames(env: Io['env']): Candidates {
   // The shell inserts these words into the line, so a name that was edited into the file by hand must be
   // plain.
   const plain = [...readContexts(env).contexts].filter(([name]) => /^[\w.-]+$/u.test(name));
-  return plain.map(([word, { endpoints }]) => ({ word, about: endpoints }));
+  return plain.map(([word, { endpoints }]) => ({ word, about: stripUrlCredentials(endpoints) }));
 }

@@ -44,8 +44,10 @@ export async function startCommand(
     return command;
   } catch (cause) {
     watchdog[Symbol.dispose]();
-    const message = `failed to run the command: ${messageOf(cause)}`;
-    const details = /\s/u.test(file) ? { hint: "for a shell command use sh -c '…'" } : {};
+    // A shell command may have a password among its arguments and variables.
+    const shown = file.replace(/([\s=]).*/su, '$1…');
+    const message = `failed to run the command: ${messageOf(cause).replace(file, () => shown)}`;
+    const details = shown === file ? {} : { hint: "for a shell command use sh -c '…'" };
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   }
 }

@@ -57,7 +57,9 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
 function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
   return (
     `The command's environment contains QUORATE_${kind} (the name), QUORATE_FENCING_TOKEN and ` +
-    'QUORATE_FENCE (the value for put --fence).'
+    'QUORATE_FENCE (the value for put --fence). It also contains the endpoints and credentials that quorate used, ' +
+    'including a password or token from a flag, a prompt or a context: QUORATE_ENDPOINTS, QUORATE_TLS, and ' +
+    'QUORATE_USER or QUORATE_ACCESS_TOKEN.'
   );
 }
 

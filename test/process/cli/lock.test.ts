@@ -37,6 +37,27 @@ test('a command runs while its lock is held, knows its token, and determines the
   });
 });
 
+test('a password reaches the command, but not the process list', { tags: ['linux'] }, async () => {
+  await withCluster(async (_db, [, endpoints = '']) => {
+    const report = `
+      const line = require('node:fs').readFileSync('/proc/' + process.ppid + '/cmdline', 'utf8');
+      console.log(JSON.stringify({ line, user: process.env.QUORATE_USER }));`;
+    const url = `ann:secret@${endpoints.replace('quorate://', '')}`;
+    const { out } = await quorate([
+      '--user',
+      'ann:secret',
+      'lock',
+      'jobs',
+      `--endpoints=${url}`,
+      ...node(report),
+    ]);
+    const { line, user } = JSON.parse(out);
+    expect(user).toBe('ann:secret');
+    expect(line).toContain('quorate.js --user *** lock jobs --endpoints=127.');
+    expect(line).not.toContain('secret');
+  });
+});
+
 test('a signal reaches the command, and the next waiting client gets the lock immediately', {
   tags: ['long'],
 }, async () => {

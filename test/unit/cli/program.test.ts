@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 
 import { collectOptions } from '../../../src/cli/command/command-words.ts';
+import { maskSecrets } from '../../../src/cli/command/secrets.ts';
 import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
@@ -72,10 +73,10 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['get', "missing required argument 'KEY'", 'quorate get --help'],
     ['get a b', 'too many arguments', 'quorate get --help'],
     ['get k --password=secret', "unknown option '--password'", 'quorate get --help'],
-    ['quorate://ann:secret@a', "unknown command 'quorate://ann:…@a'", 'quorate --help'],
+    ['quorate://ann:secret@a', 'unknown command (not shown', 'quorate --help'],
     ['put k two words', 'too many arguments', 'quote values that contain spaces'],
-    ['put k -v', "unknown option '-v'", 'use -- before a value that starts with a dash'],
-    ['put k -V', "unknown option '-V'", 'use -- before a value that starts with a dash'],
+    ['put k -v', 'unknown option (not shown', 'use -- before a value that starts with a dash'],
+    ['put k v -V', "unknown option '-V'", 'use -- before a value that starts with a dash'],
     ['lease revoke 5 --version', "unknown option '--version'", 'quorate lease revoke --help'],
     ['put k v --if-revision x', 'it must be an integer of at least 0', 'quorate put --help'],
     ['get k --level eventual', 'it must be one of linearizable, bounded, local', 'quorate get --help'],
@@ -122,6 +123,44 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     expect({ code, out }).toEqual({ code: 2, out: '' });
   });
 
+  const PEM = '-----BEGIN PRIVATE KEY-----\nsecret\n-----END PRIVATE KEY-----';
+  test.each([
+    [['put', 'k', PEM], 'use -- before a value that starts with a dash'],
+    [['put', 'k', ...PEM.split(/\s/u)], 'unknown option (not shown'],
+    [['put', 'k', '--secret'], 'unknown option (not shown'],
+    [['put', 'k', '--ttl', '1s', '--secret=='], 'unknown option (not shown'],
+    [['put', 'k', 'v', '-secret'], 'unknown option (not shown'],
+    [['put', '--if-absnt', 'k', 'secret'], 'Did you mean --if-absent?'],
+    [['put', 'k', '-osecret'], 'invalid --output: it must be one of table, json, raw'],
+    [['put', 'k', '--ttl', 'secret'], 'invalid --ttl: it must be a duration'],
+    [['put', 'k', 'secret\uFFFD'], 'the value is not valid UTF-8'],
+    [['put', 'k', 'my', 'secret'], 'Expected 2 arguments but got 3\n'],
+    [['put', 'k', '--', '-a', PEM], 'Expected 2 arguments but got 3\n'],
+    [['access', 'token', 'revoke', '--secret'], 'unknown option (not shown'],
+    [['access', 'password', 'ann', 'secret'], 'Expected 1 argument but got 2\n'],
+    [['get', 'k', "--pass=it's\nsecret"], "unknown option '--pass'\n"],
+    [['get', 'k', '-psecret'], 'unknown option (not shown'],
+    [['get', 'k', '--user', 'ann', '--secret'], 'unknown option (not shown'],
+    [['--user=ann', 'secret', 'get', 'k'], 'unknown command (not shown'],
+    [['transfer', '--user', 'ann', 'secret'], 'Did you mean transfer --to …?'],
+    [['help', 'ann:secret'], 'unknown command (not shown'],
+    [['get', 'k', '--timeout', PEM], 'invalid --timeout: it must be a duration'],
+    [['increment', 'k', 'ann:secret'], 'invalid N: it must be a signed 64-bit integer'],
+    [['lock', 'job', 'mysql', '-psecret'], 'use -- before'],
+    [['txn', '{"do": [{"put": "k", "value": "secret"}]}'], 'FILE does not accept the contents of a file'],
+    [['access', 'revoke', '--', PEM], 'CERTIFICATE does not accept the contents of a file'],
+    [
+      ['init', '--access', 'user a all\npassword a secret'],
+      '--access does not accept the contents of a file',
+    ],
+    [['get', 'k', '--endpoints', 'https://ann:secret@a'], 'unsupported URL scheme'],
+  ])('quorate %j does not quote what may be a secret', async (words, problem) => {
+    const io = fakeIo();
+    expect(await runCli(words, io)).toBe(2);
+    expect(io.captured.err()).toContain(problem);
+    expect(io.captured.err().replace('may be a secret', '')).not.toMatch(/secret|BEGIN/u);
+  });
+
   // `d/\xe8` and `d/\xe9` reach a program as the same text.
   test.each([
     ['put d/\uFFFD x', 'key', 'binary key, use txn'],
@@ -140,7 +179,9 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
   ])('quorate %s, typed as bytes that are not UTF-8', async (line, what, hint) => {
     const { code, err } = await quorate(line);
     expect(err).toMatch(
-      new RegExp(`^error\\[INVALID_ARGUMENT\\]: the ${what} "[^"]*" is not valid UTF-8.*\\nhint: .*${hint}`),
+      new RegExp(
+        `^error\\[INVALID_ARGUMENT\\]: the ${what}${what === 'value' ? '' : ' "[^"]*"'} is not valid UTF-8.*\\nhint: .*${hint}`,
+      ),
     );
     expect(code).toBe(2);
   });
@@ -169,6 +210,25 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     );
     expect(code).toBe(2);
   });
+});
+
+test.each([
+  ['--user a:secret get k', '--user *** get k'],
+  ['watch --access-token=secret', 'watch --access-token=***'],
+  ['status --endpoints quorate://a:secret@h:1', 'status --endpoints quorate://h:1'],
+  [
+    'import etcd --from=http://a:secret@h --from-user a:secret',
+    'import etcd --from=http://h --from-user ***',
+  ],
+  ['export etcd --to-user a:secret', 'export etcd --to-user ***'],
+  ['context set a --access-token secret', 'context set a --access-token ***'],
+  ['lock a -- quorate get k --user a:secret', 'lock a -- quorate get k --user ***'],
+  ['--timeout 1s put k secret', 'put ***'],
+  ['access token revoke secret', 'access token revoke ***'],
+  ['start --id n1 --client=h:1', 'start --id n1 --client=h:1'],
+])('the process list shows "%s" as "%s"', (line, shown) => {
+  const program = buildProgram(fakeIo(), () => {});
+  expect(maskSecrets(program, line.split(' ')).join(' ')).toBe(shown);
 });
 
 describe('settings of a node', () => {
@@ -347,7 +407,7 @@ test('a whole line in quotes is not a command, and the hint contains the correct
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   expect(await runCli(['lock', 'a', '--', 'echo hi'], io)).toBe(2);
-  expect(io.captured.err()).toContain("spawn echo hi ENOENT\nhint: for a shell command use sh -c '…'");
+  expect(io.captured.err()).toContain("spawn echo … ENOENT\nhint: for a shell command use sh -c '…'");
 });
 
 test('a directory is rejected as a value', async () => {
