@@ -19,6 +19,8 @@ import type { CertsFlags } from './owners.ts';
 export const SETTINGS_FILE = 'node.json';
 /** The directories of cluster/systemd/quorate.service. */
 const SERVICE_DIRECTORIES = { data: '/var/lib/quorate', tls: '/etc/quorate' };
+/** Only the node's own host can tell whether it already runs with a misleading value. */
+const ON_OTHER_HOST = { isInUse: () => true };
 
 type SettingsJson = Readonly<Record<string, unknown>>;
 
@@ -56,6 +58,7 @@ export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode
       ...(given.length > 0 && { peers }),
     };
     const settings = resolveSettings({
+      ...ON_OTHER_HOST,
       file: { path: path.join(flags.dir, id, SETTINGS_FILE), content },
     });
     const endpoint = formatEndpoint(settings.clientAdvertise);
@@ -69,7 +72,7 @@ async function readNodes(output: string): Promise<readonly ExistingNode[]> {
     const filePath = path.join(output, dir, SETTINGS_FILE);
     if (!existsSync(filePath)) continue;
     const file = await readSettingsFile(filePath);
-    const settings = resolveSettings({ file });
+    const settings = resolveSettings({ ...ON_OTHER_HOST, file });
     if (settings.id !== dir) {
       const hint = `correct the ID, or move that directory out of ${output}`;
       throw invalidArgumentError(`${filePath} has node ID ${settings.id}, expected ${dir}`, hint);

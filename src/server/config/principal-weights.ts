@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 
 import type { ClientPrincipal, Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
+import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { addressPrincipal } from '../../wire/names/client-address.ts';
 import { isPrincipal } from '../../wire/names/principals.ts';
 import { integer, type SettingKind } from './setting-kinds.ts';
@@ -28,6 +29,7 @@ export const principalWeights: SettingKind<PrincipalWeights> = {
     return { ok: true, value: weights };
   },
   show: (value) => Array.from(value, ([principal, number]) => `${principal}=${number}`).join(','),
+  whyMisleading: (value) => value.keys().map(findMisleadingText).find(Boolean) ?? null,
 };
 
 /**

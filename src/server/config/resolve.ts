@@ -4,6 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 
+import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -13,6 +14,7 @@ import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
+import { findRepeatedKeys } from './repeated-keys.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
 import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
@@ -97,16 +99,22 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
-    throw wrapError('RESOURCE_UNAVAILABLE', 'failed to read the configuration file', cause);
+    const problem = findMisleadingPath(path);
+    const message = `failed to read the configuration file${problem === null ? '' : `, whose path ${problem}`}`;
+    throw wrapError('RESOURCE_UNAVAILABLE', message, cause);
   });
   const decoded = decodeTextFile(bytes);
   try {
     if (decoded === null) throw new Error('the encoding is neither UTF-8 nor UTF-16 with a byte order mark');
-    return { path, content: JSON.parse(decoded) };
+    return { path, content: JSON.parse(decoded), repeatedKeys: findRepeatedKeys(decoded) };
   } catch (cause) {
     rejectWrongFileKind(bytes, path, { code: 'CONFIG_INVALID' });
     // A file may be cut off within a character.
     const text = decoded ?? bytes.toString('latin1');
+    // The parser's message quotes the text, and a file without an object may be that of a password or token.
+    if (decoded !== null && text.trim() !== '' && !text.includes('{')) {
+      throw configError(`${path} is not valid JSON`, 'it must hold an object, such as { "id": "n1" }');
+    }
     const why = messageOf(cause);
     const message = `${path}${errorLineSuffix(why)} is not valid JSON: ${why}`;
     if (isTruncatedJson(text)) {

@@ -14,7 +14,7 @@ import {
   TLS_FILES,
 } from '../../wire/defaults.ts';
 import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
-import { parseKeyRange } from './key-patterns.ts';
+import { keyPattern } from './key-pattern-setting.ts';
 import { principalWeights } from './principal-weights.ts';
 import * as kinds from './setting-kinds.ts';
 import { type Setting, type SettingRow, toSettingRow } from './setting-types.ts';
@@ -22,15 +22,6 @@ import { type Setting, type SettingRow, toSettingRow } from './setting-types.ts'
 const MIB = 1_024 * 1_024;
 const GIB = 1_024 * MIB;
 const DAY_MS = 24 * 60 * 60 * 1_000;
-
-const keyPattern: kinds.SettingKind<string> = {
-  metavar: 'KEYS',
-  parse: (raw) =>
-    typeof raw === 'string' && parseKeyRange(raw) !== null
-      ? { ok: true, value: raw }
-      : { ok: false, rule: 'a key such as config/db, or a prefix such as config/*' },
-  show: (value) => value,
-};
 
 /** Editors show the doc comment of a row for the corresponding option of `startNode`. */
 const TABLE = {

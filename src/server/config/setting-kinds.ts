@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 
 import { describeRange, parseQuantity } from '../../base/units.ts';
+import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 
 export interface HostPort {
@@ -26,6 +27,11 @@ export interface SettingKind<T> {
   parse(raw: unknown): ParsedSetting<T>;
   /** Formats the value as on a command line. */
   show(value: T): string;
+  /**
+   * Returns why a valid value is probably not what its author meant, such as `ends with whitespace`, or null.
+   * Every type that accepts free text needs it.
+   */
+  whyMisleading?(value: T): string | null;
 }
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
@@ -59,6 +65,7 @@ export const dir: SettingKind<string> = {
       ? accept(raw.replace(/(?<=.)\/+$/u, ''))
       : reject('a directory path'),
   show: (value) => value,
+  whyMisleading: findMisleadingPath,
 };
 
 export const file: SettingKind<string> = {
@@ -66,6 +73,7 @@ export const file: SettingKind<string> = {
   parse: (raw) =>
     typeof raw === 'string' && /^[^\0]*[^\0/]$/u.test(raw) ? accept(raw) : reject('a file path'),
   show: (value) => value,
+  whyMisleading: findMisleadingPath,
 };
 
 /** Whole numbers. Text may have a unit: `300ms`, `2s`, `1h`, `64KiB`, `1MiB`, `2GiB`. */
@@ -207,6 +215,7 @@ export function listOf(item: SettingKind<string>, metavar: string): SettingKind<
       return accept(values);
     },
     show: (value) => value.join(','),
+    whyMisleading: (values) => values.map((each) => item.whyMisleading?.(each)).find(Boolean) ?? null,
   };
 }
 

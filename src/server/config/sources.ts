@@ -4,10 +4,12 @@
  */
 import { inspect } from 'node:util';
 
+import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { isPemText } from '../../wire/bytes/text-file.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
+import type { RepeatedKey } from './repeated-keys.ts';
 import {
   isSettingKey,
   SETTING_KEYS,
@@ -18,6 +20,7 @@ import {
 } from './setting-definitions.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
 import { closestSpelling } from './spelling.ts';
+import { isInUse } from './values-in-use.ts';
 
 export interface SettingsInput {
   /** The flags on the command line, by key; undefined for a flag that is not given. */
@@ -32,11 +35,14 @@ export interface SettingsInput {
   readonly memoryBytes?: number;
   /** The limit of V8's heap. If omitted, it counts as unlimited. */
   readonly heapBytes?: number;
+  /** Whether the node already runs with a misleading value. By default, the files of this machine decide. */
+  readonly isInUse?: typeof isInUse;
 }
 
 export interface SettingsFile {
   readonly path: string;
   readonly content: unknown;
+  readonly repeatedKeys?: readonly RepeatedKey[];
 }
 
 export interface SettingsOptions {
@@ -56,6 +62,7 @@ export interface SettingSource {
 interface GivenValue {
   readonly raw: unknown;
   readonly source: SettingSource;
+  readonly repeated?: RepeatedKey | undefined;
 }
 
 export interface EffectiveSetting {
@@ -66,14 +73,19 @@ export interface EffectiveSetting {
 }
 
 const VARIABLES = SETTING_KEYS.map(toEnvName);
+const URL_LOGIN = /(?<=:\/\/)\S*@/gu;
 const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
-/** The settings from all sources, by key. The constructor throws for unknown keys, and for PEM text. */
+/**
+ * The settings from all sources, by key. The constructor throws for unknown keys, for PEM text, and for
+ * misleading values.
+ */
 export class UserSettings {
   readonly #given = new Map<string, GivenValue>();
   readonly #options: SettingsOptions | undefined;
 
-  constructor({ flags = {}, env = {}, file = null, options }: SettingsInput) {
+  constructor(input: SettingsInput) {
+    const { flags = {}, env = {}, file = null, options } = input;
     this.#options = options;
     if (options !== undefined) this.#addOptions(options);
     if (file !== null) this.#addFile(file);
@@ -85,11 +97,21 @@ export class UserSettings {
       }
       this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
     }
-    for (const [key, { raw, source }] of this.#given) {
-      if (typeof raw !== 'string' || !isPemText(raw)) continue;
-      const message = `${key} (from ${source.name}) does not accept PEM text`;
+    for (const key of SETTING_KEYS) this.#check(key, input.isInUse ?? isInUse);
+  }
+
+  #check<K extends SettingKey>(key: K, isUsed: typeof isInUse): void {
+    const given = this.#given.get(key);
+    if (given === undefined) return;
+    if (isPemText(inspect(given.raw))) {
+      const message = `${key} (from ${given.source.name}) does not accept PEM text`;
       throw errorWithHint('CONFIG_INVALID', message, 'pass a path instead');
     }
+    const { kind }: Setting<SettingTypes[K]> = SETTINGS_BY_KEY[key];
+    const parsed = kind.parse(given.raw);
+    if (!parsed.ok) throw invalidValueError(key, given, parsed.rule);
+    const error = misleadingValueError(key, given, kind.whyMisleading?.(parsed.value) ?? null);
+    if (error !== null && !isUsed(key, parsed.value, this.#given.get('data')?.raw)) throw error;
   }
 
   #addOptions({ name, values, otherKeys = [] }: SettingsOptions): void {
@@ -109,7 +131,7 @@ export class UserSettings {
    * Adds the settings of a configuration file. Keys that begin with `//` are skipped: they stand in for
    * comments.
    */
-  #addFile({ path, content }: SettingsFile): void {
+  #addFile({ path, content, repeatedKeys = [] }: SettingsFile): void {
     if (typeof content !== 'object' || content === null || Array.isArray(content)) {
       throw new QuorateError('CONFIG_INVALID', `${path} is not a JSON object of settings`);
     }
@@ -118,7 +140,8 @@ export class UserSettings {
       if (!isSettingKey(key)) {
         throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, SETTING_KEYS), quote);
       }
-      this.#given.set(key, { raw, source: { from: 'file', name: path } });
+      const repeated = repeatedKeys.find(({ topKey }) => topKey === key);
+      this.#given.set(key, { raw, source: { from: 'file', name: path }, repeated });
     }
   }
 
@@ -211,13 +234,34 @@ function isUnrelatedVariable(variable: string): boolean {
   );
 }
 
-function invalidValueError(key: string, { raw, source }: GivenValue, rule: string): QuorateError {
-  // An option may have a value that JSON cannot show, such as NaN or a bigint.
-  const shown = source.from === 'option' ? inspect(raw) : JSON.stringify(raw);
-  const value = typeof raw === 'string' ? `"${raw}"` : shown;
+const LITERAL_HINT =
+  'correct the value: it is read literally, and neither docker --env-file nor a JSON file removes quotes, spaces and comments or expands variables';
+
+function invalidValueError(key: string, given: GivenValue, rule: string): QuorateError {
+  const message = `${describeValue(key, given)}; allowed: ${rule}`.replaceAll(URL_LOGIN, '');
+  const problem = typeof given.raw === 'string' ? findMisleadingText(given.raw) : null;
+  if (problem === null) return new QuorateError('CONFIG_INVALID', message);
+  return errorWithHint('CONFIG_INVALID', `${message}. The value ${problem}`, LITERAL_HINT);
+}
+
+function misleadingValueError(key: string, given: GivenValue, problem: string | null): QuorateError | null {
+  const { repeated, source } = given;
+  if (repeated !== undefined) {
+    const message = `"${repeated.key}" is repeated on line ${repeated.line} of ${source.name}`;
+    return errorWithHint('CONFIG_INVALID', message, 'keep only one of the values');
+  }
+  if (problem === null) return null;
+  return errorWithHint('CONFIG_INVALID', `${describeValue(key, given)}, which ${problem}`, LITERAL_HINT);
+}
+
+function describeValue(key: string, { raw, source }: GivenValue): string {
   const where =
     source.from === 'file' || source.from === 'option' ? ` in ${source.name}` : ` (from ${source.name})`;
-  return new QuorateError('CONFIG_INVALID', `${key} is ${value}${where}; allowed: ${rule}`);
+  // The SDK's option `tls` is an object with a private key, and is sometimes passed to a node by mistake.
+  if (key === 'tls' && typeof raw === 'object' && raw !== null) return `${key} is an object${where}`;
+  if (typeof raw === 'string') return `${key} is ${raw.includes('"') ? `'${raw}'` : `"${raw}"`}${where}`;
+  // An option may have a value that JSON cannot show, such as NaN or a bigint.
+  return `${key} is ${source.from === 'option' ? inspect(raw) : JSON.stringify(raw)}${where}`;
 }
 
 function unknownSettingError(

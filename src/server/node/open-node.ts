@@ -1,6 +1,7 @@
 import { systemClock } from '../../base/system-clock.ts';
 import { recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
+import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { checkNodejsVersion } from '../../wire/check-nodejs-version.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
@@ -39,12 +40,21 @@ export interface OpenOptions {
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
   checkNodejsVersion(process.versions.node);
+  warnIfPathMisleads(settings, log);
   const audit = await openAuditLog(settings, options.host ?? systemHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
   const node = new RunningNode(settings, log, settings.drills ? withFaults(host, settings, log) : host);
   await node.open();
   return node;
+}
+
+/** Such a path is accepted only because the data is there already, which may be a mistake of an earlier start. */
+function warnIfPathMisleads({ dataDir }: NodeSettings, log: Logger): void {
+  const problem = findMisleadingPath(dataDir);
+  if (problem === null) return;
+  const hint = 'if that is a mistake, stop the node, move the directory, and correct the setting';
+  log.warn({ dataDir, hint }, `the path of the data directory ${problem}`);
 }
 
 async function openMachineHost(

@@ -59,6 +59,8 @@ takes precedence over a variable, and a variable over the file. [\`startNode\`](
 
 - \`quorate config print --config FILE\` shows the values that a node would use, and where each comes from.
 - A node reads its settings when it starts. It rejects an unknown key or an invalid value, with exit code 2.
+- Values are read literally. A node rejects stray quotes, whitespace and invisible characters, an unexpanded \`~\` or variable, an inline comment, and a key
+  that a file repeats. It still accepts such a path if its data, certificates or audit log are already there.
 - Durations and sizes accept a unit. Without one, they are in milliseconds and bytes. In a file, write such a value as a string: \`"2s"\`.
 - A list is separated by commas, or is an array in a file. Keys that begin with \`//\` are comments.
 `;
