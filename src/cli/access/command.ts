@@ -47,10 +47,15 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
     .summary('Apply an access rules file')
     .description(
       'Show a diff, then apply it atomically. Prompts for confirmation on a terminal. Users and roles missing ' +
-        'from the file are deleted. Passwords, tokens and revocations not listed in the file are preserved.',
+        'from the file are deleted. Passwords, tokens and revocations not listed in the file are preserved. ' +
+        'A file that would change or restore a password or token is rejected.',
     )
     .argument('<FILE>', 'rules file, or - for standard input')
     .option('--dry-run', 'show the diff without applying it')
+    .option(
+      '--replace-credentials',
+      "apply the file's passwords and tokens, even if they were changed or revoked",
+    )
     .option('--yes', 'skip the confirmation prompt')
     .action((file: string, flags: ApplyFlags, command: Command) =>
       run(command, io, (context, { applyRules }) => applyRules(context, file, flags)),

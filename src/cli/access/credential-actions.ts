@@ -8,7 +8,7 @@ import path from 'node:path';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
-import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
+import { hashNewPassword } from '../../server/access/authentication/passwords.ts';
 import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
 import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
@@ -19,7 +19,7 @@ import type { Io } from '../terminal/io.ts';
 import { confirm, promptForLine } from '../terminal/prompt.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
-import { printChanges, requireName } from './rule-actions.ts';
+import { checkNewUserName, printChanges, requireName } from './rule-actions.ts';
 
 export interface PasswordFlags {
   readonly remove?: boolean;
@@ -32,13 +32,13 @@ export async function setPassword(
   { remove = false, print = false }: PasswordFlags,
 ): Promise<void> {
   const user = requireName(name);
-  const passwordHash = remove ? null : (await derivePasswordKey(await readPassword(context.io))).hash;
+  const passwordHash = remove ? null : (await hashNewPassword(await readPassword(context.io))).hash;
   if (print) {
     const line = `user ${user}  password ${passwordHash}`;
     return await context.out.printOne({ json: { user, passwordHash }, raw: line, cells: [line] });
   }
   const changes = await updateAccess(context, (state) => [
-    ...(remove ? [] : addUserIfMissing(state, user)),
+    ...(remove ? [] : addUserIfMissing(state, name)),
     { type: 'setPassword', user, passwordHash },
   ]);
   await printChanges(context.out, changes);
@@ -56,8 +56,10 @@ async function readPassword(io: Io): Promise<string> {
   return password;
 }
 
-function addUserIfMissing({ rules }: AccessState, user: string): readonly AccessChange[] {
+function addUserIfMissing({ rules }: AccessState, name: string): readonly AccessChange[] {
+  const user = requireName(name);
   if (rules.users.has(user)) return [];
+  checkNewUserName(name);
   const added: AccessChange = { type: 'addUser', user, passwordHash: null };
   return user === 'root' ? [added, { type: 'grantRole', user, role: 'root' }] : [added];
 }
@@ -75,7 +77,7 @@ export async function addToken(
     expiresAtMs: lifetimeMs === undefined ? null : Date.now() + lifetimeMs,
   };
   const changes = await updateAccess(context, (state) => [
-    ...addUserIfMissing(state, user),
+    ...addUserIfMissing(state, name),
     { type: 'addToken', ...record },
   ]);
   if (changes.length > 1) context.io.stderr.write(`created user ${user}\n`);

@@ -17,6 +17,7 @@ import {
   rulesFromFile,
 } from '../../server/access/authorization/rules-parser.ts';
 import { formatRules } from '../../server/access/authorization/rules-printer.ts';
+import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { inputName } from '../terminal/files.ts';
@@ -25,10 +26,12 @@ import type { Output } from '../terminal/output.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { parseText, readTextBytes } from '../terminal/text-input.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
+import { markExport, rejectCredentialChanges, rejectEditedTokens } from './credential-changes.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly replaceCredentials?: boolean;
 }
 
 const LOCK_OUT_HINT = 'first run quorate access password root';
@@ -36,12 +39,17 @@ const LOCK_OUT_HINT = 'first run quorate access password root';
 export async function applyRules(
   context: AccessContext,
   file: string,
-  { dryRun = false, yes = false }: ApplyFlags,
+  { dryRun = false, yes = false, replaceCredentials = false }: ApplyFlags,
 ): Promise<void> {
   const { io, out } = context;
-  const wanted = await readRulesFile(file, io);
+  const { text, parsed } = await readRulesFile(file, io);
   const access = await fetchAccess(context);
-  const changes = diffRules(access.state.rules, rulesFromFile(wanted, access.state.rules));
+  const present = access.state.rules;
+  const wanted = rulesFromFile(parsed, present);
+  rejectEditedTokens(present, parsed);
+  if (!replaceCredentials) rejectCredentialChanges(present, wanted, text);
+  const changes = diffRules(present, wanted);
+  for (const change of changes) if (change.type === 'addUser') checkNewUserName(change.user);
   checkChanges(access.state, changes);
   await printChanges(out, changes);
   if (changes.length === 0) return void io.stderr.write('access rules are already up to date\n');
@@ -64,14 +72,13 @@ export async function exportRules(
   { credentials = false }: { readonly credentials?: boolean },
 ): Promise<void> {
   const { rules } = (await fetchAccess(context)).state;
-  await printLines(context.out, formatRules(rules, { withCredentials: credentials }));
+  const lines = formatRules(rules, { withCredentials: credentials });
+  await printLines(context.out, credentials ? [...markExport(rules), ...lines] : lines);
 }
 
 export async function checkRules(out: Output, io: Io, file: string): Promise<void> {
-  await printLines(
-    out,
-    formatRules(rulesFromFile(await readRulesFile(file, io), NO_RULES), { withCredentials: false }),
-  );
+  const { parsed } = await readRulesFile(file, io);
+  await printLines(out, formatRules(rulesFromFile(parsed, NO_RULES), { withCredentials: false }));
 }
 
 /**
@@ -89,7 +96,7 @@ export async function checkPermission(
   const state =
     file === undefined
       ? (await fetchAccess(context)).state
-      : new AccessState(rulesFromFile(await readRulesFile(file, context.io), NO_RULES));
+      : new AccessState(rulesFromFile((await readRulesFile(file, context.io)).parsed, NO_RULES));
   const denial = describeDenial(sender, state.permissionsOf(sender)?.check(required) ?? null);
   const reason = denial?.message ?? (state.rules.isEnabled ? 'allowed by the access rules' : 'auth is off');
   const result = denial === null ? 'yes' : 'no';
@@ -129,7 +136,10 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 }
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
-export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesFile> {
+async function readRulesFile(
+  file: string,
+  { stdin }: Io,
+): Promise<{ readonly text: string; readonly parsed: RulesFile }> {
   const bytes = await (file === '-' ? buffer(stdin) : readTextBytes(file, 'the rules file'));
   return parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
@@ -138,7 +148,7 @@ export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesF
         `${inputName(file)} is empty or has only comments; to delete all other users, specify only "user root"`,
       );
     }
-    return parseRulesFile(text, file);
+    return { text, parsed: parseRulesFile(text, file) };
   });
 }
 
@@ -146,6 +156,12 @@ export function requireName(text: string): string {
   const name = parseAccessName(text);
   if (name === null) throw invalidArgumentError('user name is empty or too long');
   return name;
+}
+
+/** Rejects a misleading name. Only new users are checked, so that existing ones can still be managed. */
+export function checkNewUserName(name: string): void {
+  const problem = findMisleadingText(name);
+  if (problem !== null) throw invalidArgumentError(`the name of the new user ${name} ${problem}`);
 }
 
 /**

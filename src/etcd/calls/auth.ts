@@ -93,11 +93,17 @@ async function passwordHashOf(
   { password, hashedPassword }: MessageOf<typeof schema.UserChangePasswordRequest>,
   call: CallContext,
 ): Promise<string | null> {
-  if (password !== '') return await call.actions().hashPassword(password, call);
+  if (password !== '') return await call.actions().hashPassword(password, call).catch(throwPasswordError);
   if (hashedPassword === '') return null;
   const hash = Buffer.from(hashedPassword, 'base64').toString('latin1');
   if (!call.actions().isBcryptHash(hash)) throw etcdError('noPasswordUser');
   return hash;
+}
+
+/** etcd accepts every password, so it has no error for a misleading one. */
+function throwPasswordError(error: unknown): never {
+  if (!QuorateError.is(error) || error.code !== 'INVALID_ARGUMENT') throw error;
+  throw new EtcdError(GRPC.INVALID_ARGUMENT, `etcdserver: ${error.message}`);
 }
 
 export async function deleteUser({ name }: MessageOf<typeof schema.NameRequest>, call: CallContext): Changed {

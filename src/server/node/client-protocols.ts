@@ -37,7 +37,7 @@ interface ClientProtocolParts {
   /** Returns null while the node does not serve. */
   readonly runtime: () => NodeRuntime | null;
   /** Returns undefined while the node does not know its members. */
-  readonly members: () => Pick<ClusterMembers, 'hasHeardOf' | 'numbering'> | undefined;
+  readonly members: () => Pick<ClusterMembers, 'hasHeardOf' | 'numbering' | 'level'> | undefined;
 }
 
 export interface ClientProtocols {
@@ -52,6 +52,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     ...host,
     access,
     isNodeName: (name) => parts.members()?.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
+    level: () => parts.members()?.level,
     failures: new AuthFailureLog(parts.log, host.audit),
     logins: {
       ttlMs: settings.loginTtlMs,

@@ -45,6 +45,40 @@ test('access password --print gives a line that the rules accept, without the pa
   expect((await runAccess(line, 'check', '-'))[0]).toBe(0);
 });
 
+test.each([
+  ['runner2 \n', 'ends with whitespace'],
+  ['runner2\t\r\n', 'ends with whitespace'],
+  ['runner2\u00A0', 'ends with whitespace'],
+  [' runner2\n', 'begins with whitespace'],
+  ['runner2\u200B\n', 'contains the invisible character U+200B'],
+  ['runner2\u001A', 'contains the invisible character U+001A'],
+])('the new password %j is rejected with its cause, and is not shown', async (input, cause) => {
+  const [code, err] = await runAccess(input, 'password', 'ci', '--print');
+  expect([code, err]).toEqual([2, expect.stringContaining(`the new password ${cause}`)]);
+  expect(err).not.toContain('runner2');
+});
+
+test.each(['two words', '"$HOME" # ~', 'می\u200Cخواهم'])('the new password %j is accepted', async (input) => {
+  expect((await runAccess(input, 'password', 'ci', '--print'))[0]).toBe(0);
+});
+
+test.each(['runner2', 'user ci runner2', 'user ci password none runner2', 'revoked runner2'])(
+  'the error for the rules %j does not show what may be a secret',
+  async (text) => {
+    const [code, err] = await runAccess(text, 'check', '-');
+    expect([code, err]).toEqual([2, expect.stringContaining('-:1:')]);
+    expect(err).not.toContain('runner2');
+  },
+);
+
+test.each([
+  ['user “ci” all', 'quotation mark'],
+  ['user ci\u200B all', 'U+200B'],
+  ['user ci all\n\u200Buser ops all', 'U+200B'],
+])('access check names the cause in %j', async (text, cause) => {
+  expect(await runAccess(text, 'check', '-')).toEqual([2, expect.stringContaining(cause)]);
+});
+
 test('access revoke does not take a name that looks hexadecimal for a serial number', async () => {
   expect(await runAccess('', 'revoke', 'db')).toEqual([2, expect.stringContaining('db is not a file')]);
 });

@@ -42,6 +42,8 @@ interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit
    * Whether a present or former node has this name. Without it, only marked certificates count as a node's.
    */
   readonly isNodeName?: (name: string) => boolean;
+  /** Returns the cluster's feature level, if the node knows it. */
+  readonly level?: () => number | undefined;
   /** Resolves when the node has applied every acknowledged write. Rejects if there is no leader. */
   readonly catchUp: (timeoutMs: number) => Promise<unknown>;
   /** Changes the rules in the name of the node. */
@@ -205,10 +207,13 @@ export class Authenticator implements AuthenticationService {
     const { address } = client;
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);
-      const key = await this.#passwords.check({ user, password, hash, client }).catch((error: unknown) => {
-        this.#recordRejection('password not verified', user, address);
-        throw error;
-      });
+      const level = this.#parts.level?.();
+      const key = await this.#passwords
+        .check({ user, password, hash, client, level })
+        .catch((error: unknown) => {
+          this.#recordRejection('password not verified', user, address);
+          throw error;
+        });
       if (key === null) return this.#recordRejection('wrong password', user, address);
       if (key.hash !== hash && hash === this.#passwordHashOf(user)) await this.#replaceHash(user, key.hash);
       if (key.hash === this.#passwordHashOf(user)) return key;

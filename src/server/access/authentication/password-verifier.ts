@@ -22,7 +22,7 @@ import { addressPrincipal } from '../../../wire/names/client-address.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 import { HashQueue } from './hash-queue.ts';
-import { derivePasswordKey, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';
+import { hashNewPassword, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';
 
 /** A budget has this many attempts at once, and gets one more after each `ATTEMPT_INTERVAL_MS`. */
 export const MAX_ATTEMPTS = 10;
@@ -37,6 +37,8 @@ export interface PasswordAttempt {
    */
   readonly hash: string | null;
   readonly client: LoginClient;
+  /** The cluster's feature level. */
+  readonly level?: number | undefined;
 }
 
 interface AttemptBudget {
@@ -84,9 +86,9 @@ export class PasswordVerifier {
     return key;
   }
 
-  /** Returns the hash for a new password. Rejects with OVERLOADED if too many hashes wait. */
+  /** Returns the hash for a new password. Rejects as `hashNewPassword` does, or with OVERLOADED. */
   async hash(password: string, client: LoginClient): Promise<string> {
-    const key = await this.#queue.add(null, client, () => derivePasswordKey(password));
+    const key = await this.#queue.add(null, client, () => hashNewPassword(password));
     if (key === null) throw new Error('failed to derive a key for the new password');
     return key.hash;
   }
@@ -111,8 +113,8 @@ export class PasswordVerifier {
     return key;
   }
 
-  async #verify(id: string, { password, hash }: PasswordAttempt): Promise<PasswordKey | null> {
-    const key = this.#right.get(id) ?? (await verifyPassword(password, hash ?? NO_PASSWORD_HASH));
+  async #verify(id: string, { password, hash, level }: PasswordAttempt): Promise<PasswordKey | null> {
+    const key = this.#right.get(id) ?? (await verifyPassword(password, hash ?? NO_PASSWORD_HASH, level));
     if (key === null) addToCache(this.#wrong, id, null);
     else addToCache(this.#right, id, key);
     return key;

@@ -23,9 +23,11 @@ import {
   ROOT,
   type Role,
 } from '../../../kv/access/rules.ts';
+import { findInvisibleText, findMisleadingText } from '../../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
 import { closestSpelling } from '../../config/spelling.ts';
+import { isConversionOf } from '../authentication/passwords.ts';
 import { checkPermissionArgument, PERMISSIONS } from './grant-syntax.ts';
 
 interface FileUser {
@@ -62,11 +64,11 @@ export function parseGrants(text: string, source: string): readonly Grant[] {
  * not mention stay, so that it needs no secrets, and an old file cannot undo a revocation by leaving it out.
  */
 export function rulesFromFile(file: RulesFile, present: AccessRules): AccessRules {
-  const users = [...file.users].map(
-    ([name, { roles, passwordHash = present.users.get(name)?.passwordHash ?? null }]) => {
-      return [name, { roles: [...roles], passwordHash }] as const;
-    },
-  );
+  const users = [...file.users].map(([name, { roles, passwordHash }]) => {
+    const presentHash = present.users.get(name)?.passwordHash ?? null;
+    const isKept = passwordHash === undefined || isConversionOf(presentHash, passwordHash);
+    return [name, { roles: [...roles], passwordHash: isKept ? presentHash : passwordHash }] as const;
+  });
   return {
     isEnabled: file.isEnabled,
     allowsAnonymous: file.allowsAnonymous,
@@ -120,15 +122,15 @@ class Parser implements RulesFile {
     } else if (kind === 'token') {
       this.#parseToken(words);
     } else if (kind === 'revoked') {
-      this.revokedSerials.add(words.take('a serial number in hexadecimal', parseSerial));
+      this.revokedSerials.add(words.take('a serial number in hexadecimal', parseSerial, 'secret'));
     } else if (kind === 'auth') {
       this.isEnabled = takeSwitch(words);
     } else if (kind === 'anonymous') {
       this.allowsAnonymous = takeSwitch(words);
     } else {
-      throw words.error(`unknown directive "${kind}"; ${suggest(kind, LINE_KINDS)}`);
+      throw unknownWordError(words, 'directive', LINE_KINDS);
     }
-    if (!words.isAtEnd) words.take('the end of the line', () => null);
+    if (!words.isAtEnd) words.take('the end of the line', () => null, 'secret');
   }
 
   checkReferences(): void {
@@ -202,9 +204,7 @@ function takeGrants(words: Words, otherWords: readonly string[]): readonly Grant
   const word = words.take('a permission', (text) => text);
   const syntax = PERMISSIONS.get(word);
   if (syntax === undefined) {
-    throw words.error(
-      `"${word}" is not a permission; ${suggest(word, [...PERMISSIONS.keys(), ...otherWords])}`,
-    );
+    throw unknownWordError(words, 'permission', [...PERMISSIONS.keys(), ...otherWords]);
   }
   return syntax.argument === null ? syntax.grants : words.take(syntax.argument, syntax.grants);
 }
@@ -218,7 +218,11 @@ function takeCheckedGrants(words: Words, otherWords: readonly string[]): readonl
 }
 
 function takeName(words: Words): string {
-  return words.take('a name', (text) => (/["*]/u.test(text) ? null : parseAccessName(text)));
+  const name = words.take('a name', (text) => (/["*]/u.test(text) ? null : parseAccessName(text)));
+  // An export has every name in its stored form, which is always accepted.
+  const problem = name === words.last ? null : findMisleadingText(words.last);
+  if (problem !== null) throw words.error(`the name ${problem}. If you mean it literally, write ${name}`);
+  return name;
 }
 
 function takePasswordHash(words: Words): string | null {
@@ -237,9 +241,14 @@ function parseTime(text: string): number | null {
   return Number.isNaN(timeMs) ? null : timeMs;
 }
 
-function suggest(word: string, known: readonly string[]): string {
+function unknownWordError(words: Words, kind: string, known: readonly string[]): QuorateError {
+  const word = words.last;
+  const invisible = findInvisibleText(word);
+  if (invisible !== null) return words.error(`the ${kind} ${invisible}`);
   const near = closestSpelling(word, known);
-  return near === null ? `use ${known.join(', ')}` : `did you mean ${near}?`;
+  if (near !== null) return words.error(`"${word}" is not a ${kind}; did you mean ${near}?`);
+  // The last word of a line may be a password or a token, in the wrong place or in the wrong file.
+  return words.error(`unknown ${kind}${words.isAtEnd ? '' : ` "${word}"`}; use ${known.join(', ')}`);
 }
 
 function syntaxError(place: string, problem: string): QuorateError {
