@@ -11,6 +11,7 @@
  * A cluster without users has nothing to protect, and takes every file.
  */
 import type { AccessRules } from '../../kv/access/rules.ts';
+import { isConversionOf } from '../../server/access/authentication/passwords.ts';
 import type { RulesFile } from '../../server/access/authorization/rules-parser.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 
@@ -22,6 +23,18 @@ const MAX_LISTED = 10;
 export function markExport({ users }: AccessRules): readonly string[] {
   const names = [...users].flatMap(([name, { passwordHash }]) => (passwordHash === null ? [] : name));
   return names.length === 0 ? [] : [[EXPORT_MARK, ...names].join(' ')];
+}
+
+/** Keeps each hash that a login has converted from the bcrypt hash in the file: the password is the same. */
+export function keepConvertedHashes(present: AccessRules, wanted: AccessRules): AccessRules {
+  const users = [...wanted.users].map(([name, user]) => {
+    const passwordHash = present.users.get(name)?.passwordHash ?? null;
+    return [
+      name,
+      isConversionOf(passwordHash, user.passwordHash) ? { ...user, passwordHash } : user,
+    ] as const;
+  });
+  return { ...wanted, users: new Map(users) };
 }
 
 /** Throws ACCESS_CHANGE_REJECTED if `wanted`, the rules from the file `text`, replace a credential. */

@@ -26,7 +26,12 @@ import type { Output } from '../terminal/output.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { parseText, readTextBytes } from '../terminal/text-input.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
-import { markExport, rejectCredentialChanges, rejectEditedTokens } from './credential-changes.ts';
+import {
+  keepConvertedHashes,
+  markExport,
+  rejectCredentialChanges,
+  rejectEditedTokens,
+} from './credential-changes.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;
@@ -45,7 +50,7 @@ export async function applyRules(
   const { text, parsed } = await readRulesFile(file, io);
   const access = await fetchAccess(context);
   const present = access.state.rules;
-  const wanted = rulesFromFile(parsed, present);
+  const wanted = keepConvertedHashes(present, rulesFromFile(parsed, present));
   rejectEditedTokens(present, parsed);
   if (!replaceCredentials) rejectCredentialChanges(present, wanted, text);
   const changes = diffRules(present, wanted);

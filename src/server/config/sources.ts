@@ -100,14 +100,14 @@ export class UserSettings {
     for (const key of SETTING_KEYS) this.#check(key, input.isInUse ?? isInUse);
   }
 
-  #check<K extends SettingKey>(key: K, isUsed: typeof isInUse): void {
+  #check(key: SettingKey, isUsed: typeof isInUse): void {
     const given = this.#given.get(key);
     if (given === undefined) return;
     if (isPemText(inspect(given.raw))) {
       const message = `${key} (from ${given.source.name}) does not accept PEM text`;
       throw errorWithHint('CONFIG_INVALID', message, 'pass a path instead');
     }
-    const { kind }: Setting<SettingTypes[K]> = SETTINGS_BY_KEY[key];
+    const { kind }: Setting<unknown> = SETTINGS_BY_KEY[key];
     const parsed = kind.parse(given.raw);
     if (!parsed.ok) throw invalidValueError(key, given, parsed.rule);
     const error = misleadingValueError(key, given, kind.whyMisleading?.(parsed.value) ?? null);

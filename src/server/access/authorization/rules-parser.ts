@@ -27,7 +27,6 @@ import { findInvisibleText, findMisleadingText } from '../../../wire/bytes/misle
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
 import { closestSpelling } from '../../config/spelling.ts';
-import { isConversionOf } from '../authentication/passwords.ts';
 import { checkPermissionArgument, PERMISSIONS } from './grant-syntax.ts';
 
 interface FileUser {
@@ -64,11 +63,11 @@ export function parseGrants(text: string, source: string): readonly Grant[] {
  * not mention stay, so that it needs no secrets, and an old file cannot undo a revocation by leaving it out.
  */
 export function rulesFromFile(file: RulesFile, present: AccessRules): AccessRules {
-  const users = [...file.users].map(([name, { roles, passwordHash }]) => {
-    const presentHash = present.users.get(name)?.passwordHash ?? null;
-    const isKept = passwordHash === undefined || isConversionOf(presentHash, passwordHash);
-    return [name, { roles: [...roles], passwordHash: isKept ? presentHash : passwordHash }] as const;
-  });
+  const users = [...file.users].map(
+    ([name, { roles, passwordHash = present.users.get(name)?.passwordHash ?? null }]) => {
+      return [name, { roles: [...roles], passwordHash }] as const;
+    },
+  );
   return {
     isEnabled: file.isEnabled,
     allowsAnonymous: file.allowsAnonymous,
