@@ -473,7 +473,9 @@ export class Listener {
     if (this.#http.remove(socket)) this.#addAndEvictIfFull(socket, this.#pending);
     this.#webSockets.add(webSocket, request, () => this.#pending.remove(socket));
     this.#options.onConnection(Object.assign(webSocket, { stream: socket }), request);
-    if (webSocket.listenerCount('unfinished') > 0) trackPartialMessages(webSocket, socket);
+    if (webSocket.listenerCount('unfinished') > 0) {
+      trackPartialMessages(webSocket, socket, socketLimits(this.#options.maxFrameBytes).maxFragments);
+    }
   }
 
   #checkHttp2Request(request: AnyRequest): HttpRejection | null {

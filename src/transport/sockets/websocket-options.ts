@@ -19,6 +19,12 @@ const MAX_CLOSE_REASON_BYTES = 123;
  */
 const SEGMENT_BYTES = 512;
 
+/**
+ * The assumed average size of the fragments of a message. Quorate never fragments messages, but browsers and
+ * proxies do. Chromium's fragments average 64 KiB.
+ */
+const FRAGMENT_BYTES = 16 * 1_024;
+
 export interface SocketLimits {
   readonly perMessageDeflate: false;
   readonly maxPayload: number;
@@ -32,9 +38,8 @@ export function socketLimits(maxFrameBytes: number): SocketLimits {
   return {
     perMessageDeflate: false,
     maxPayload: maxFrameBytes,
-    // Allow few fragments per message, since Quorate never fragments messages. The `ws` default of 16,384
-    // would let an attacker waste memory with tiny fragments.
-    maxFragments: 16,
+    // The `ws` default of 16,384 would let an attacker waste memory with tiny fragments.
+    maxFragments: 16 + Math.ceil(maxFrameBytes / FRAGMENT_BYTES),
     // `ws` limits how many socket reads ("chunks") it buffers for one frame. Allow enough for the largest
     // frame to arrive one small TCP segment at a time. A fixed limit of 1,024 would reject frames above
     // 1.4 MiB on slow links.

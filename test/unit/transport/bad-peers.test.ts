@@ -50,10 +50,10 @@ const HOSTILE: readonly Hostile[] = [
     send: (peer) => peer.socket.send(new Uint8Array(MAX_FRAME_BYTES + 1)),
   },
   {
-    what: 'a message in a hundred fragments',
+    what: 'a message in a thousand tiny fragments',
     closedWith: 1008,
     send: (peer) => {
-      for (let part = 0; part < 100; part += 1) peer.socket.send('x', { fin: false, binary: true });
+      for (let part = 0; part < 1_000; part += 1) peer.socket.send('x', { fin: false, binary: true });
     },
   },
   {

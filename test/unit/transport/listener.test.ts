@@ -479,6 +479,42 @@ test('the number of received bytes of an incomplete message is reported, and 0 w
   socket.terminate();
 });
 
+test('a message may arrive in fragments of 16 KiB, whose headers do not count as an incomplete message', async () => {
+  const fragmentBytes = 16 * 1_024;
+  const maxFrameBytes = 100 * fragmentBytes;
+  let unfinishedBytes = 0;
+  const received: number[] = [];
+  await using port = await open({
+    maxFrameBytes,
+    onConnection(socket) {
+      socket.on('unfinished', (bytes) => void (unfinishedBytes = bytes));
+      socket.on('message', (data) => void received.push((data as Buffer).length));
+    },
+  });
+  const socket = dial(port);
+  await once(socket, 'open');
+  for (let part = 1; part <= 100; part += 1) socket.send(Buffer.alloc(fragmentBytes), { fin: part === 100 });
+  await until('the message', () => received.length > 0 || socket.readyState === socket.CLOSED);
+  expect({ received, unfinishedBytes }).toEqual({ received: [maxFrameBytes], unfinishedBytes: 0 });
+  socket.terminate();
+});
+
+test('tiny fragments count as an incomplete message, with the pings that share their buffers', async () => {
+  let unfinishedBytes = 0;
+  await using port = await open({
+    onConnection: (socket) => void socket.on('unfinished', (bytes) => void (unfinishedBytes = bytes)),
+  });
+  const socket = dial(port);
+  await once(socket, 'open');
+  socket.send('x', { fin: false });
+  for (let count = 0; count < 50; count += 1) {
+    socket.ping(Buffer.alloc(125));
+    await once(socket, 'pong');
+  }
+  expect(unfinishedBytes).toBeGreaterThan(50 * 125);
+  socket.terminate();
+});
+
 test.each([
   ['what is not HTTP', `${'\u0001'.repeat(100)}\r\n\r\n`, '400'],
   ['headers of 16 KiB', `GET / HTTP/1.1\r\nHost: a\r\nX: ${'x'.repeat(16 * 1024)}\r\n\r\n`, '431'],
