@@ -3,6 +3,7 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
 import { errorWithHint } from '../../wire/errors.ts';
+import { cgroupMemoryBytes } from './cgroup-memory.ts';
 import { minMemoryFor } from './memory-allocation.ts';
 import { resolveSettings } from './resolve.ts';
 import type { NodeSettings } from './settings.ts';
@@ -18,9 +19,9 @@ export function resolveForHost(input: SettingsInput): NodeSettings {
   return settings;
 }
 
-/** Returns the memory of this machine, or of the container if its limit is lower. */
+/** Returns the memory of this machine, or the limit of its container or control group if that is lower. */
 export function hostMemoryBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupMemoryBytes());
 }
 
 /** Fails to start with too little memory, because the kernel would kill the process under load. */

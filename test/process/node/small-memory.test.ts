@@ -3,7 +3,9 @@
  * @module-tag cgroups
  */
 import { randomBytes } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { mkdir, rmdir } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { minMemoryFor } from '../../../src/server/config/memory-allocation.ts';
@@ -117,6 +119,19 @@ test.for([
   await cluster.node('n1').kill9();
   await cluster.startAll();
   expect(await db.count({ prefix: '' })).toBeGreaterThanOrEqual(keyCount);
+});
+
+test('the limit of a parent control group, such as a systemd slice, sets the heap limit', async () => {
+  const slice = await MemoryLimit.of(1_024);
+  const service = path.join(slice.dir, 'service');
+  await mkdir(service);
+  onTestFinished(async () => {
+    await rmdir(service);
+    await slice.remove();
+  });
+  await using cluster = await Cluster.start({ nodes: 1, cgroup: service });
+  const { heap } = await cluster.node('n1').status();
+  expect(heap).toMatchObject({ limitBytes: 512 * MIB, limitedBy: 'memory' });
 });
 
 test.for(LOADS)('with less memory, `start` rejects and says how much it needs', async ({ maxValueBytes }) => {
