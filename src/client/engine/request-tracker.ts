@@ -51,7 +51,9 @@ import {
   type RequestResult,
   type ResponseMessage,
   type ResultReceiver,
+  retryReserveOf,
   toClientMessage,
+  waitsForSpace,
 } from './state/request.ts';
 import * as failures from './state/request-errors.ts';
 import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
@@ -366,9 +368,7 @@ export class RequestTracker {
     if (routes.links.length === 0) return;
     if (this.#history.state === 'unverified') this.#startRollbackCheck(now);
     const canSend = (write: PendingRequest): boolean =>
-      hasFreeSequence(this.sessions) &&
-      (write.position !== null || !this.#order.isFull) &&
-      routes.writeLink?.isFullOfWrites(write) !== true;
+      hasFreeSequence(this.sessions) && routes.writeLink?.isFullOfWrites(write) !== true;
     for (const queue of this.waiting.queues(canSend)) {
       for (const request of queue) {
         const link = chooseConnection(request, routes);
@@ -391,7 +391,8 @@ export class RequestTracker {
     const awaited = predecessors.find((each) => !this.#order.canFollow(each, session));
     if (awaited !== undefined) return this.#waitFor(awaited, request, predecessors);
     this.waiting.remove(request);
-    const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
+    const mayTry =
+      request.attempts === 0 || request.skipsBudget || this.#budget.take(now, retryReserveOf(request));
     if (mayTry) this.#send(request, predecessors, link, now);
     else this.waiting.awaitToken(request);
   }
@@ -485,7 +486,7 @@ export class RequestTracker {
   }
 
   wakeAt(now: Millis): Millis {
-    const tokenAt = this.waiting.needsRetryToken ? this.#budget.availableAt(now) : Infinity;
+    const tokenAt = this.waiting.nextTokenAt(now, this.#budget);
     return Math.min(this.#open.nextDue, tokenAt, this.sessions?.wakeAt ?? Infinity);
   }
 
@@ -537,8 +538,4 @@ export class RequestTracker {
     this.waiting.unblock(request);
     this.#open.delete(request);
   }
-}
-
-function waitsForSpace(write: PendingRequest): write is PendingRequest & { bestError: QuorateError } {
-  return write.phase.at !== 'inFlight' && write.bestError?.code === 'NO_SPACE';
 }

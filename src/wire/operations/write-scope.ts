@@ -6,23 +6,27 @@
  * the lease one key in it. So such puts are ordered with the grant and the revocation, but not with each
  * other.
  */
+import { partitionPoint } from '../../base/binary-search.ts';
 import type { Operation, TxnStep } from '../../ops/index.ts';
 import { type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { prefixRange } from '../keys/ranges.ts';
 import { toLatin1 } from './txn-check.ts';
 
-/** A key, or the range [start, end), as Latin-1 text. */
-export type ScopePart = string | { readonly start: string; readonly end: string };
+/** The keys [start, end), as Latin-1 text. */
+export interface ScopePart {
+  readonly start: string;
+  readonly end: string;
+}
 
 export interface WriteScope {
-  /** May contain duplicates. */
+  /** Sorted, disjoint and not empty. */
   readonly parts: readonly ScopePart[];
   /** Whether the write deletes keys and stores none, so that it can free space in a full store. */
   readonly onlyDeletes: boolean;
 }
 
 /** This character is no byte value, so it sorts after every key. */
-export const ABOVE_ALL_KEYS = '\u0100';
+const ABOVE_ALL_KEYS = '\u0100';
 
 export function writeScopeOf(operation: Operation): WriteScope {
   const parts: ScopePart[] = [];
@@ -36,12 +40,17 @@ export function writeScopeOf(operation: Operation): WriteScope {
     stores ||= touched.does === 'write';
   }
   addLeases(operation, parts);
-  return { parts, onlyDeletes: deletes && !stores };
+  return { parts: union(parts), onlyDeletes: deletes && !stores };
 }
 
 function toScopePart({ key, end: rangeEnd = null, isPrefix }: TouchedKeys): ScopePart {
   const end = isPrefix === true ? prefixRange(key).end : rangeEnd;
-  return end === null ? toLatin1(key) : { start: toLatin1(key), end: toLatin1(end) || ABOVE_ALL_KEYS };
+  const start = toLatin1(key);
+  return end === null ? singleKey(start) : { start, end: toLatin1(end) || ABOVE_ALL_KEYS };
+}
+
+function singleKey(key: string): ScopePart {
+  return { start: key, end: `${key}\0` };
 }
 
 function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
@@ -51,13 +60,27 @@ function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
     const start = `${ABOVE_ALL_KEYS}${step.id}/`;
     parts.push({ start, end: start + ABOVE_ALL_KEYS });
   } else if (step.type === 'put' && typeof step.lease === 'bigint') {
-    parts.push(`${ABOVE_ALL_KEYS}${step.lease}/${toLatin1(step.key)}`);
+    parts.push(singleKey(`${ABOVE_ALL_KEYS}${step.lease}/${toLatin1(step.key)}`));
   }
 }
 
-/** Whether the two parts have a key in common. */
-export function overlaps(one: ScopePart, other: ScopePart): boolean {
-  if (typeof other === 'string') return typeof one === 'string' ? one === other : overlaps(other, one);
-  if (typeof one === 'string') return one >= other.start && one < other.end;
-  return one.start < other.end && other.start < one.end;
+function union(parts: ScopePart[]): readonly ScopePart[] {
+  const merged: ScopePart[] = [];
+  for (const part of parts.sort((one, other) => (one.start < other.start ? -1 : 1))) {
+    const last = merged.at(-1);
+    if (last === undefined || last.end < part.start) {
+      if (part.start < part.end) merged.push(part);
+    } else if (last.end < part.end) {
+      merged[merged.length - 1] = { start: last.start, end: part.end };
+    }
+  }
+  return merged;
+}
+
+/** Returns those of the sorted, disjoint `parts` that have a key in common with `range`. */
+export function overlapping<Part extends ScopePart>(parts: readonly Part[], range: ScopePart): Part[] {
+  return parts.slice(
+    partitionPoint(parts, ({ end }) => end <= range.start),
+    partitionPoint(parts, ({ start }) => start < range.end),
+  );
 }

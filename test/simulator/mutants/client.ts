@@ -161,9 +161,9 @@ export const CLIENT: readonly Mutant[] = [
   {
     name: 'client-order-ignores-ranges',
     effect: 'A write to a key does not follow an earlier range deletion, which then removes the new value.',
-    file: 'src/client/engine/queues/write-order.ts',
-    find: 'scanCount += addOverlapping(part, this.#newestOfRanges, follows);',
-    replace: '',
+    file: 'src/client/engine/state/write-index.ts',
+    find: 'previous.push(clip(span, part));',
+    replace: 'if (span.start >= part.start) previous.push(clip(span, part));',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
       invariant: 'writes that share a key take effect in call order',
@@ -172,9 +172,9 @@ export const CLIENT: readonly Mutant[] = [
   {
     name: 'client-order-ends-at-failed-write',
     effect: 'When a write fails, the writes behind it no longer follow the writes before it.',
-    file: 'src/client/engine/queues/write-order.ts',
-    find: 'place.previous = firstPending(place.previous);',
-    replace: 'place.previous = null;',
+    file: 'src/client/engine/state/write-index.ts',
+    find: 'entry.previous = pendingSpans(entry.previous);\n    for',
+    replace: 'entry.previous = [];\n    for',
     detector: {
       simulator: { load: 'light', kinds: ['write-order'] },
       invariant: 'writes that share a key take effect in call order',

@@ -185,16 +185,15 @@ describe('a write that a node rejects with OVERLOADED', () => {
     expect(fixture.result(three)).toBeUndefined();
   });
 
-  test('does not let a backlog of ranges behind it take quadratic time', () => {
+  test('lets unrelated writes pass a backlog of 10,000 ranges behind it', () => {
     const fixture = withSession();
     const [one = 0] = submit(fixture, removePrefix('k'));
     fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
-    using added = vi.spyOn(WriteOrder.prototype, 'add');
     for (let count = 0; count < 10_000; count += 1) {
       fixture.engine.submit(writePayload(removePrefix(`k${count}/`)), 5_000, fixture.now, null, false);
     }
-    fixture.drain();
-    expect(added.mock.calls.length).toBeLessThan(3_000);
+    submit(fixture, remove('other'));
+    expect(takeWrites(fixture)).toEqual(['#2', '#3']);
   });
 
   test('does not make other writes check the thousand writes that wait for it', () => {
@@ -287,6 +286,45 @@ describe('in a full store', () => {
     submit(fixture, remove('b'), put('a'));
     expect(takeWrites(fixture)).toEqual(['#2', '#3']);
     expect(fixture.result(one)).toBeUndefined();
+  });
+
+  /** Returns a client with 3,000 lock calls that wait for space, and have used all the retries that they may. */
+  function withWaitingLocks(): EngineFixture {
+    const fixture = withSession();
+    const rejectAll = (address: string): boolean => {
+      const writes = fixture
+        .framesTo(address)
+        .flat()
+        .filter((message) => message.type === 'write');
+      if (writes.length > 0)
+        fixture.receive(address, ...writes.map(({ id }) => failedResponse(id, 'NO_SPACE')));
+      return writes.length > 0;
+    };
+    for (let count = 0; count < 3_000; count += 1) {
+      const join = writePayload({ ...put(`~lock/${count}#`), sequential: true });
+      fixture.engine.submit(join, 5_000, fixture.now, null, false);
+    }
+    fixture.drain();
+    for (let round = 0; round < 10; round += 1) {
+      fixture.advance(10);
+      while (['a:1', 'b:1', 'c:1'].some(rejectAll));
+    }
+    return fixture;
+  }
+
+  test('a deletion passes the lock calls that wait for space', () => {
+    const fixture = withWaitingLocks();
+    const [deletion = 0] = submit(fixture, remove('a'));
+    expect(fixture.sentTo('a:1')).toContain(`write ${deletion}`);
+  });
+
+  test('a deletion whose connection breaks is resent, although waiting writes use up their retries', () => {
+    const fixture = withWaitingLocks();
+    const [deletion = 0] = submit(fixture, remove('a'));
+    fixture.receive('b:1', newLeader(2, 'n2'));
+    fixture.disconnect('a:1');
+    fixture.advance(1);
+    expect(fixture.sentTo('b:1')).toContain(`write ${deletion}`);
   });
 
   test('a write behind such a put times out with NO_SPACE too', () => {

@@ -15,7 +15,7 @@ import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../ru
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import type { PendingRequest } from '../state/request.ts';
+import { type PendingRequest, retryReserveOf } from '../state/request.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 import { QueueProgress } from './queue-progress.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
@@ -34,6 +34,8 @@ export class SendQueues {
   readonly #delayed = new PendingRequestQueue();
   /** Requests whose retry is postponed until the retry budget (a token bucket) has a token for them. */
   readonly #awaitingToken = new PendingRequestQueue();
+  /** The same for writes that wait for space. They are separate so that other retries pass them. */
+  readonly #awaitingSpareToken = new PendingRequestQueue();
   /** The writes that cannot be sent behind a predecessor yet (write-order.ts), by that predecessor. */
   readonly #blocked = new Map<PendingRequest, PendingRequestQueue>();
   readonly #open: PendingRequests;
@@ -83,8 +85,10 @@ export class SendQueues {
     return this.#unnumberedLane.size > 0;
   }
 
-  get needsRetryToken(): boolean {
-    return this.#awaitingToken.size > 0;
+  /** Returns when the budget has a token for a request that awaits one. */
+  nextTokenAt(now: Millis, budget: RetryBudget): Millis {
+    const next = this.#awaitingToken.first ?? this.#awaitingSpareToken.first;
+    return next === null ? Infinity : budget.availableAt(now, retryReserveOf(next));
   }
 
   /** The number of requests that wait for their turn, and not for a retry or a predecessor. */
@@ -182,7 +186,8 @@ export class SendQueues {
   }
 
   awaitToken(request: PendingRequest): void {
-    this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
+    const lane = retryReserveOf(request) === 0 ? this.#awaitingToken : this.#awaitingSpareToken;
+    this.#enqueueDelayed(request, request.deadline, lane);
   }
 
   #enqueueDelayed(request: PendingRequest, until: Millis, lane: PendingRequestQueue): void {
@@ -217,13 +222,15 @@ export class SendQueues {
 
   /** Queues the requests whose retry delay is over. */
   advance(now: Millis, budget: RetryBudget): void {
-    if (this.#delayed.size === 0 && !this.needsRetryToken) return;
+    if (this.#delayed.size + this.#awaitingToken.size + this.#awaitingSpareToken.size === 0) return;
     for (const request of this.#open.dueBy(now)) {
       if (this.isInBackoff(request)) this.#endDelay(request);
     }
-    for (const request of this.#awaitingToken) {
-      if (!budget.take(now)) return;
-      this.#endDelay(request, true);
+    for (const lane of [this.#awaitingToken, this.#awaitingSpareToken]) {
+      for (const request of lane) {
+        if (!budget.take(now, retryReserveOf(request))) return;
+        this.#endDelay(request, true);
+      }
     }
   }
 
@@ -232,7 +239,7 @@ export class SendQueues {
    * sending without a token of the retry budget.
    */
   endDelaysOf(matches: (request: PendingRequest) => boolean): void {
-    for (const lane of [this.#delayed, this.#awaitingToken]) {
+    for (const lane of [this.#delayed, this.#awaitingToken, this.#awaitingSpareToken]) {
       for (const request of lane) if (matches(request)) this.#endDelay(request, true);
     }
   }

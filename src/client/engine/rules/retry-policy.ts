@@ -68,16 +68,17 @@ export class RetryBudget {
     this.#tokens = Math.min(RETRY_BUDGET_CAP, this.#tokens + 1);
   }
 
-  take(now: Millis): boolean {
+  /** Takes a token, unless fewer than `reserve` would be left. */
+  take(now: Millis, reserve = 0): boolean {
     this.#refill(now);
-    if (this.#tokens < 1) return false;
+    if (this.#tokens < 1 + reserve) return false;
     this.#tokens -= 1;
     return true;
   }
 
-  /** Returns when the next token is available, at least a millisecond from now. */
-  availableAt(now: Millis): Millis {
-    return now + Math.max(1, ((1 - this.#tokens) / RETRY_BUDGET_PER_SECOND) * 1_000);
+  /** Returns when `take` can next succeed, at least a millisecond from now. */
+  availableAt(now: Millis, reserve = 0): Millis {
+    return now + Math.max(1, ((1 + reserve - this.#tokens) / RETRY_BUDGET_PER_SECOND) * 1_000);
   }
 
   #refill(now: Millis): void {

@@ -186,6 +186,11 @@ export const MAX_FIRST_UPLOAD_BYTES: number = 256 * 1024;
 export const RETRY_BUDGET_PER_REQUEST = 0.1;
 export const RETRY_BUDGET_PER_SECOND = 20;
 export const RETRY_BUDGET_CAP = 512;
+/**
+ * The tokens that writes leave in the bucket while they wait for space. A full store can last for hours, and
+ * reads and deletions must still get through a failover.
+ */
+export const RETRY_BUDGET_RESERVE: number = RETRY_BUDGET_CAP / 2;
 
 const RESPONSE_MARGIN_SHARE = 0.05;
 const MAX_RESPONSE_MARGIN_MS = 100;

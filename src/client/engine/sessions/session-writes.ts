@@ -6,7 +6,7 @@
 
 import type { QuorateError } from '../../../wire/errors.ts';
 import { responseBytes } from '../../../wire/messages/client-protocol.ts';
-import { overlaps, type ScopePart } from '../../../wire/operations/write-scope.ts';
+import { overlapping, type ScopePart } from '../../../wire/operations/write-scope.ts';
 import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
 import { withOperationId, withSessionRejection } from '../state/request-errors.ts';
 import { WriteSequence } from '../state/sequence-window.ts';
@@ -96,7 +96,7 @@ export function mustRenumber(
   predecessors: readonly PendingRequest[],
 ): boolean {
   if (slot === null || payload.kind !== 'write') return false;
-  const sharesKey = (part: ScopePart): boolean => payload.scope.parts.some((own) => overlaps(own, part));
+  const sharesKey = (part: ScopePart): boolean => overlapping(payload.scope.parts, part).length > 0;
   return (
     predecessors.some((each) => each.slot?.session !== slot.session || each.slot.sequence > slot.sequence) ||
     slot.uncanceledAbove().some((failed) => failed.arrival < arrival && failed.scope.parts.some(sharesKey))

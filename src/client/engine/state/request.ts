@@ -21,10 +21,11 @@ import type {
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
 import { prependSessionPrefix } from '../../../wire/operations/session-prefix.ts';
-import type { ScopePart } from '../../../wire/operations/write-scope.ts';
 import { payloadSizeUpperBound, type RequestPayload } from '../rules/request-payload.ts';
+import { RETRY_BUDGET_RESERVE } from '../rules/timeouts-and-limits.ts';
 import { type NodeConnection, QUEUED, type RequestPhase } from './node-connection.ts';
 import type { WriteSequence } from './sequence-window.ts';
+import type { IndexedWrite } from './write-index.ts';
 
 export type WriteResponseMessage = Extract<ServerMessage, { type: 'writeResponse' }>;
 export type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
@@ -51,23 +52,8 @@ interface RequestList {
   remove(request: PendingRequest): void;
 }
 
-/** A write's place among the writes to the same key or range (write-order.ts). */
-export interface WritePlace {
-  readonly write: PendingRequest;
-  readonly part: ScopePart;
-  /** `part` in a form that a Map compares by value. */
-  readonly name: string;
-  /** The place of the previous write with the same name, which may have settled since. */
-  previous: WritePlace | null;
-}
-
 interface WritePosition {
-  /** One for each part of the write's scope. */
-  readonly places: readonly WritePlace[];
-  /** The newest earlier place of each key and range that the write's scope overlaps. */
-  readonly follows: readonly WritePlace[];
-  /** The number of entries that were scanned to find them. */
-  readonly scanCount: number;
+  readonly entry: IndexedWrite<PendingRequest>;
   /** The round in which the write was last sent (`WriteOrder.beginRound`). */
   round: number;
 }
@@ -187,6 +173,16 @@ export function settleCallerPromise(settlement: RequestResult): void {
   if (receiver === null || typeof receiver === 'function') return;
   if (settlement.ok) receiver.resolve(settlement.response, settlement.node);
   else receiver.reject(settlement.error, settlement.node);
+}
+
+/** Whether the write has been rejected with NO_SPACE, or is blocked by a write that has. */
+export function waitsForSpace(write: PendingRequest): write is PendingRequest & { bestError: QuorateError } {
+  return write.phase.at !== 'inFlight' && write.bestError?.code === 'NO_SPACE';
+}
+
+/** Returns how many tokens a retry of the request must leave in the retry budget. */
+export function retryReserveOf(request: PendingRequest): number {
+  return waitsForSpace(request) ? RETRY_BUDGET_RESERVE : 0;
 }
 
 /** Whether repeating the request could apply it twice. */

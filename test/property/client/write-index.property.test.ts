@@ -1,0 +1,69 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+
+import {
+  type IndexedWrite,
+  previousWrites,
+  WriteIndex,
+} from '../../../src/client/engine/state/write-index.ts';
+import type { ScopePart } from '../../../src/wire/operations/write-scope.ts';
+
+const KEYS = [...'abcdefghij'];
+const BOUNDS = [...KEYS, 'k'];
+
+/** Sorted, disjoint ranges. */
+const scopes = fc
+  .subarray(BOUNDS, { minLength: 2, maxLength: 6 })
+  .map((bounds) => bounds.flatMap((end, at) => (at % 2 === 1 ? [{ start: bounds[at - 1] ?? '', end }] : [])));
+const steps = fc.array(
+  fc.oneof(scopes, scopes, fc.record({ remove: fc.nat() }), fc.record({ check: fc.nat() })),
+  { maxLength: 60, size: 'max' },
+);
+
+function covers(parts: readonly ScopePart[], key: string): boolean {
+  return parts.some(({ start, end }) => start <= key && key < end);
+}
+
+// Guarantees: WRITE-5
+test('the previous writes are the newest earlier pending write of each key, whichever writes are removed', () => {
+  fc.assert(
+    fc.property(steps, (run) => {
+      const index = new WriteIndex<number>();
+      const pending: { id: number; parts: readonly ScopePart[]; entry: IndexedWrite<number> }[] = [];
+      const check = (at: number): void => {
+        const write = pending[at];
+        if (write === undefined) return;
+        const expected = KEYS.filter((key) => covers(write.parts, key)).flatMap(
+          (key) => pending.slice(0, at).findLast(({ parts }) => covers(parts, key))?.id ?? [],
+        );
+        expect(previousWrites(write.entry)).toEqual([...new Set(expected)]);
+      };
+      for (const [id, step] of run.entries()) {
+        if ('check' in step) check(step.check % pending.length);
+        else if ('remove' in step)
+          for (const { entry } of pending.splice(step.remove % pending.length, 1)) index.remove(entry);
+        else pending.push({ id, parts: step, entry: index.add(id, step) });
+      }
+      for (const at of pending.keys()) check(at);
+    }),
+  );
+});
+
+const WRITES = 10_000;
+const key = (at: number): string => String(at).padStart(6, '0');
+
+test.for<readonly [string, (at: number) => readonly [number, number]]>([
+  ['equal ranges', () => [0, 1]],
+  ['growing ranges', (at) => [0, at + 1]],
+  ['shrinking ranges', (at) => [at, 2 * WRITES - at]],
+  ['sliding ranges', (at) => [at, at + WRITES]],
+  ['keys, and then ranges over all of them', (at) => (at < WRITES / 2 ? [at, at + 1] : [0, WRITES])],
+  ['ranges, and then keys in all of them', (at) => (at < WRITES / 2 ? [0, WRITES] : [at, at + 1])],
+])('a backlog of %s has a linear number of predecessors', ([, rangeOf]) => {
+  const index = new WriteIndex<number>();
+  const entries = Array.from({ length: WRITES }, (_, at) => {
+    const [start, end] = rangeOf(at);
+    return index.add(at, [{ start: key(start), end: key(end) }]);
+  });
+  expect(entries.flatMap((entry) => previousWrites(entry)).length).toBeLessThan(WRITES);
+});
