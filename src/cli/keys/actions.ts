@@ -15,6 +15,7 @@ import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
+import { rejectUnnamedInternalKeys } from './internal-keys.ts';
 
 export interface PutFlags {
   readonly ifAbsent?: boolean;
@@ -87,8 +88,8 @@ export async function deleteKeys(
   target: string | DeleteRange,
   flags: { readonly ifRevision?: number; readonly fence?: LockToken },
 ): Promise<void> {
-  const keys = typeof target === 'string' || 'all' in target ? target : { ...target, includeInternal: true };
-  const { deleted, revision } = await db.delete(keys, flags);
+  if (typeof target !== 'string' && target.all !== true) rejectUnnamedInternalKeys(target);
+  const { deleted, revision } = await db.delete(target, flags);
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
   await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
 }

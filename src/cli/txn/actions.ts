@@ -1,12 +1,11 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
-import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
-import { fromBase64Json } from '../../wire/bytes/json-bytes.ts';
-import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import { parseSequentialKey } from '../fence/command.ts';
+import type { CompactResult, Db, TxnResult } from '../../client/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { toEntryJson } from '../keys/actions.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseText } from '../terminal/text-input.ts';
+import { parseTxn } from './parse-txn.ts';
 
 export async function runTxn(db: Db, out: Output, input: Uint8Array): Promise<void> {
   const encodingHint = 'encode binary data as {"b64": "…"}';
@@ -58,66 +57,6 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
   const { outcome, revision } = resolved;
   const cells = [`the write took effect (revision ${revision})`];
   await out.printOne({ json: { outcome, revision }, raw: String(revision), cells });
-}
-
-/**
- * Parses a transaction from JSON. Its fields are not validated here, because the SDK checks every name and
- * type.
- */
-function parseTxn(text: string): Txn {
-  try {
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
-    return JSON.parse(text, reviveTxnValue) as Txn;
-  } catch (cause) {
-    if (QuorateError.is(cause)) throw cause;
-    throw wrapError('INVALID_ARGUMENT', 'the transaction is not valid JSON', cause);
-  }
-}
-
-/**
- * A `JSON.parse` reviver for the types that JSON lacks: bytes, 64-bit integers and fencing tokens. In the
- * input, a fencing token is written as the key of the lock's holder. As in all commands, a range has the keys
- * of locks and queues.
- */
-function reviveTxnValue(name: string, value: unknown): unknown {
-  if (name === 'fence' && typeof value === 'string') return parseFence(value);
-  if (name === 'push') throw invalidArgumentError('only the SDK can push a job');
-  if (name === 'by' || name === 'lease') return toBigInt(value);
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  if ('b64' in value) return decodeBase64(value);
-  if (name === 'delete') rejectEmptyBounds(value);
-  return ['scan', 'count', 'delete'].includes(name) ? { includeInternal: true, ...value } : value;
-}
-
-/** Rejects a range to delete whose prefix or start is empty, as it is after an unset shell variable. */
-function rejectEmptyBounds(range: object): void {
-  for (const [name, bound] of Object.entries(range)) {
-    const isEmpty = bound === '' || (bound instanceof Uint8Array && bound.length === 0);
-    if (!isEmpty || (name !== 'prefix' && name !== 'start')) continue;
-    const hint = `check for an unset shell variable; to delete from the first key on, use "start": "\\u0000", or quorate delete --all for all keys`;
-    throw invalidArgumentError(`the "${name}" of a delete is empty`, hint);
-  }
-}
-
-function decodeBase64(json: object): Uint8Array {
-  const bytes = fromBase64Json(json);
-  if (bytes !== null) return bytes;
-  const message = `${toPrintableJson(json)} must be {"b64": "…"} with valid base64`;
-  const hint = 'pad base64 with = to a multiple of four characters';
-  throw invalidArgumentError(message, hint);
-}
-
-function parseFence(text: string): LockToken {
-  try {
-    return parseSequentialKey(text);
-  } catch (cause) {
-    throw wrapError('INVALID_ARGUMENT', `invalid fence "${text}"`, cause);
-  }
-}
-
-function toBigInt(value: unknown): unknown {
-  if (typeof value === 'number' && Number.isSafeInteger(value)) return BigInt(value);
-  return typeof value === 'string' && /^-?\d{1,20}$/.test(value) ? BigInt(value) : value;
 }
 
 type TxnStepResult = TxnResult['results'][number];

@@ -84,10 +84,11 @@ Conditions {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!
 Operations {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
             each takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
-Ranges     {"prefix": P} or {"start": K, "end": K}; a delete rejects an empty "prefix", "start" or "end"
+Ranges     {"prefix": P} or {"start": K, "end": K}; a delete rejects an empty "prefix", "start" or "end",
+            and keeps the keys of locks and queues unless the range starts among them
 Fences     in a put, delete or increment, "fence": "$QUORATE_FENCE" is equivalent to --fence, as is
             "fence": {"lock": L, "token": N}
-Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits
+Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits; no value may be null
 
 Examples:
   quorate txn swap.json

@@ -37,6 +37,25 @@ test('a command runs while its lock is held, knows its token, and determines the
   });
 });
 
+test('export, delete --all and import keep jobs, schedules, fences and held locks', async () => {
+  await withCluster(async (db, at) => {
+    await db.put('config/color', 'blue');
+    await using _lock = await db.lock('nightly');
+    await using _leader = await db.election('primary').campaign('me');
+    await db.fences.set('guarded/', { lock: 'nightly' });
+    const queue = db.queue('mails');
+    const { id } = await queue.push('hello');
+    await queue.schedule('yearly', { cron: '0 0 1 1 *', timezone: 'UTC' }, 'a');
+    const internal = await waiting(db);
+    const { out: input } = await quorate(['export', ...at]);
+    expect(await quorate(['delete', '--all', ...at])).toMatchObject({ code: 0, out: '1\n' });
+    expect(await quorate(['import', '-', ...at], { input })).toMatchObject({ code: 0, out: '1\n' });
+    expect(await waiting(db)).toBe(internal);
+    expect(await queue.get(id)).toMatchObject({ id });
+    expect((await quorate(['fence', 'list', ...at])).out).toContain('guarded/');
+  });
+});
+
 test('a password reaches the command, but not the process list', { tags: ['linux'] }, async () => {
   await withCluster(async (_db, [, endpoints = '']) => {
     const report = `

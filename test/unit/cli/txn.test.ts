@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { runCli } from '../../../src/cli/program.ts';
+import { MAX_TXN_DEPTH } from '../../../src/wire/operations/txn-decode-budget.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -39,13 +40,64 @@ test('txn reads JSON from standard input and prints a result for each step', asy
   );
 });
 
-test.for([undefined, null, '', { b64: '' }])('txn rejects a range delete whose end is %j', async (end) => {
+test.for([undefined, '', { b64: '' }])('txn rejects a range delete whose end is %j', async (end) => {
   await using store = await StoreNode.start();
   store.put('orders/1', '1');
   const { revision } = store;
   const { err } = await quorate(store, 'txn', JSON.stringify({ do: [{ delete: { start: 'logs/', end } }] }));
   expect(err).toContain('a range delete requires "end"');
   expect(store.revision).toBe(revision);
+});
+
+test.each([
+  ['{"do": [{"increment": "n", "by": null}]}', 'line 1, column 34: the field "by" is null'],
+  ['{"when": null, "do": [{"delete": "n"}]}', 'the field "when" is null'],
+  ['{"when": [{"key": "n", "operator": null, "version": 0}], "do": []}', 'the field "operator" is null'],
+  ['{"do": [{"delete": {"start": "a", "end": null}}]}', 'the field "end" is null'],
+  ['{"do": [null]}', 'column 9: a value is null'],
+  ['{"do": [{"put": "a", "value": "1",\n "put": "b"}]}', 'line 2, column 2: the field "put" appears twice'],
+  ['{"do": [{"increment": "n", "by": 9007199254740993}]}', 'write a 64-bit integer as a string'],
+  ['{"do": [{"increment": "n", "by": 1.00000000000000001}]}', 'too many digits to be exact'],
+  ['{"do": [{"increment": "n", "by": 1.5}]}', 'the field "by" must be an integer'],
+  ['{"do": [{"delete": "n", "fence": {"lock": "a", "election": "b", "token": 1}}]}', 'unknown field "lock"'],
+  ['{"do": [{"put": "a", "value": "hunter2\\ud800"}]}', 'column 31: the string'],
+  ['{"do": [{"put": "a", "value": hunter2}]}', 'column 31: expected a value'],
+  ['{"do": [{"put": "a", "value": {"b64": "hunter2"}}]}', 'valid base64'],
+  ['{"do": [{"put": "a", "value": "hunter2"},]}', 'column 41: trailing comma'],
+  ['{"do": []} {"do": []}', 'column 12: expected the end of the input'],
+  ['{"do": [{"delete": {"start": "~", "end": "~m"}}]}', 'internal keys under ~lock/, ~election/\n'],
+])('txn rejects %s', async (input, problem) => {
+  await using store = await StoreNode.start();
+  const { code, err } = await quorate(store, 'txn', input);
+  expect(err).toContain(problem);
+  expect(err).not.toContain('hunter2');
+  expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 1 });
+});
+
+test('txn reads the deepest transaction that a node accepts, and rejects one nested 100,000 deep', async () => {
+  await using store = await StoreNode.start();
+  const nested = (depth: number): string =>
+    `${'{"do":[{"txn":'.repeat(depth - 1)}{"do":[]}${'}]}'.repeat(depth - 1)}`;
+  expect(await quorate(store, 'txn', nested(MAX_TXN_DEPTH))).toMatchObject({ code: 0, err: '' });
+  expect((await quorate(store, 'txn', nested(100_000))).err).toMatch(
+    /^error\[INVALID_ARGUMENT\]: invalid transaction: line 1, column \d+: nesting exceeds 512 levels\n$/u,
+  );
+});
+
+test('a range delete removes the keys of locks and queues only if it names them', async () => {
+  await using store = await StoreNode.start();
+  for (const key of ['a', '~lock/x#1', '~mine', '~queue/q#1', 'é']) store.put(key, 'x');
+  const keys = async (): Promise<string> => (await quorate(store, 'scan --keys-only')).out;
+  for (const prefix of ['~', '~q']) {
+    expect((await quorate(store, `delete --prefix ${prefix}`)).err).toContain(
+      'would also delete the internal keys',
+    );
+  }
+  await quorate(store, 'txn', '{"do": [{"delete": {"start": "\\u0000", "end": "ÿ"}}]}');
+  await quorate(store, 'txn', '{"do": [{"delete": {"all": true}}]}');
+  expect(await keys()).toBe('~lock/x#1\n~queue/q#1\n');
+  await quorate(store, 'delete --prefix ~lock/');
+  expect(await keys()).toBe('~queue/q#1\n');
 });
 
 test('compact without a revision removes the whole history, including the last replaced values', async () => {
@@ -93,7 +145,7 @@ test('txn rejects input that is not UTF-8 or contains invalid base64', async () 
   const codes = [notText.code];
   for (const b64 of ['/w', '/x==', '/w==/w==', '_w==', 5]) {
     const rejected = await quorate(store, 'txn', JSON.stringify({ do: [{ put: 'a', value: { b64 } }] }));
-    expect(rejected.err).toContain(`{"b64":${JSON.stringify(b64)}} must be {"b64": "…"} with valid base64`);
+    expect(rejected.err).toContain('line 1, column 27: bytes must be {"b64": "…"} with valid base64');
     codes.push(rejected.code);
   }
   expect(new Set(codes)).toEqual(new Set([2]));
