@@ -10,8 +10,7 @@ import {
 } from '../wire/names/endpoints.ts';
 import { checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { contextHasAddresses, type Environment } from './contexts.ts';
 
 /**
  * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty
@@ -24,6 +23,7 @@ export function connectionFromEnvironment(
 ): readonly [url: string, options: ConnectOptions] {
   checkOptionNames('connect', options);
   const url = endpointsOf(env);
+  rejectOtherContext(env, url);
   const hasLogin =
     (options.accessToken ?? options.user ?? options.password ?? credentialsFromUrl(url)) !== undefined;
   const tls = options.tls ?? variable(env, 'QUORATE_TLS');
@@ -43,6 +43,16 @@ function endpointsOf(env: Environment): string {
     if (!QuorateError.is(error)) throw error;
     throw new QuorateError(error.code, `QUORATE_ENDPOINTS: ${error.message}`, { details: error.details });
   }
+}
+
+/** Rejects a QUORATE_CONTEXT with which the command line would use another cluster than `url`. */
+function rejectOtherContext(env: Environment, url: string): void {
+  const name = variable(env, 'QUORATE_CONTEXT');
+  if (name === undefined || contextHasAddresses(env, name, url)) return;
+  throw invalidArgumentError(
+    `QUORATE_CONTEXT is "${name}", but the SDK does not use contexts and would connect to ${stripUrlCredentials(url)}`,
+    'unset QUORATE_CONTEXT, and select the cluster with QUORATE_ENDPOINTS',
+  );
 }
 
 /** The messages leave out the values, because they are secrets. */

@@ -1,11 +1,13 @@
 /** Reads the file of named contexts. A context is the addresses of a cluster with the credentials for it. */
 import { readFileSync, statSync } from 'node:fs';
-import path from 'node:path';
 import * as v from 'valibot';
 
+import { contextsPath } from '../../client/contexts.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
+import { describeField, parseStrictJson } from '../../wire/bytes/strict-json.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 
@@ -18,33 +20,41 @@ export interface Contexts {
   readonly contexts: ReadonlyMap<string, NamedContext>;
 }
 
-const optionalText = v.exactOptional(v.string());
-const contextSchema = v.strictObject({
-  endpoints: v.string(),
+const text = v.pipe(v.string('must be a string'), v.nonEmpty('is empty'));
+const optionalText = v.exactOptional(text);
+/** The schemas of valibot take an array for an object. */
+const object = v.custom<object>(
+  (value) => value instanceof Object && !Array.isArray(value),
+  'must be an object',
+);
+
+/** The schemas have their own messages, because those of valibot quote the value. */
+function objectWith<Entries extends v.ObjectEntries>(entries: Entries) {
+  const allowed = `is not allowed; expected ${Object.keys(entries).join(', ')}`;
+  return v.pipe(
+    object,
+    v.strictObject(entries, ({ expected }) => (expected === 'never' ? allowed : 'is missing')),
+  );
+}
+
+const contextSchema = objectWith({
+  endpoints: text,
   tls: optionalText,
   accessToken: optionalText,
   user: optionalText,
 } satisfies Record<keyof NamedContext, v.GenericSchema>);
 
-const fileSchema = v.object({
+const fileSchema = objectWith({
   current: optionalText,
   // `v.record` would drop a context with the name `prototype` or `constructor`.
   contexts: v.pipe(
-    v.instance(Object),
+    object,
     v.transform((byName) => new Map(Object.entries(byName))),
     v.map(v.string(), contextSchema),
   ),
 });
 
 const NO_CONTEXTS: Contexts = { current: undefined, contexts: new Map() };
-
-/** Returns null if the environment names no directory for a user's settings, as in many services. */
-export function contextsPath(env: Io['env']): string | null {
-  const home = env['HOME'] ?? '';
-  const dirs = [env['XDG_CONFIG_HOME'], env['APPDATA'], path.join(home, '.config')];
-  const dir = dirs.find((each) => each !== undefined && path.isAbsolute(each));
-  return dir === undefined ? null : path.join(dir, 'quorate', 'contexts.json');
-}
 
 /** Throws CONFIG_INVALID if the file is corrupt, or if other users have access to it. */
 export function readContexts(env: Io['env']): Contexts {
@@ -55,13 +65,11 @@ export function readContexts(env: Io['env']): Contexts {
   if (process.platform !== 'win32' && (mode & 0o077) !== 0) {
     throw invalidFile(file, 'file is accessible by other users', `chmod 600 ${shellQuote(file)}`);
   }
-  const parsed = parseContexts(file);
-  if (parsed !== null) return parsed;
-  throw invalidFile(
-    file,
-    'not a valid contexts file',
-    'fix or delete the file, or bypass it with --endpoints',
-  );
+  try {
+    return parseContexts(readFileSync(file));
+  } catch (error) {
+    throw invalidFile(file, messageOf(error), 'fix or delete the file, or bypass it with --endpoints');
+  }
 }
 
 export function findContext({ contexts }: Contexts, name: string): NamedContext {
@@ -83,14 +91,17 @@ function modeOf(file: string): number | null {
   }
 }
 
-/** Returns null instead of the parser's error, whose message would quote secrets. */
-function parseContexts(file: string): Contexts | null {
-  try {
-    const { current, contexts } = v.parse(fileSchema, JSON.parse(decodeTextFile(readFileSync(file)) ?? ''));
-    return { current, contexts };
-  } catch {
-    return null;
-  }
+/** The errors quote no value, because the file has secrets. */
+function parseContexts(bytes: Uint8Array): Contexts {
+  const json = decodeTextFile(bytes);
+  if (json === null) throw new Error('the file is not UTF-8');
+  const result = v.safeParse(fileSchema, parseStrictJson(json));
+  if (result.success) return { current: result.output.current, contexts: result.output.contexts };
+  const [{ path = [], message }] = result.issues;
+  const [top, name, field] = path.map(({ key }) => String(key));
+  if (name === undefined)
+    throw new Error(`${top === undefined ? 'the file' : describeField(top)} ${message}`);
+  throw new Error(`${field === undefined ? '' : `${describeField(field)} of `}context "${name}" ${message}`);
 }
 
 function invalidFile(file: string, why: string, hint: string): QuorateError {

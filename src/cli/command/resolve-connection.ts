@@ -1,19 +1,27 @@
 /**
  * Decides which cluster a command talks to, and as whom. The first row that applies gives the addresses:
  *
- *   given                              credentials, unless flags give them
- *   --context NAME                     the context's; variables are ignored
- *   --endpoints or QUORATE_ENDPOINTS   the variables'; no context is read, so its secrets reach no other cluster
- *   QUORATE_CONTEXT, or the current    the variables', or else the context's
- *   QUORATE_CLIENT of a local node     the variables'
+ *   given                     credentials, unless flags give them
+ *   --context NAME            the context's, but only for its own addresses; variables are ignored
+ *   --endpoints               the variables'; no context is read, so its secrets reach no other cluster
+ *   QUORATE_CONTEXT           the variables', or else the context's; QUORATE_ENDPOINTS must agree with it
+ *   QUORATE_ENDPOINTS         the variables'
+ *   the current context       the variables', or else the context's
+ *   QUORATE_CLIENT of a node  the variables'
  *
  * A login in the URL of --endpoints or QUORATE_ENDPOINTS ranks after the flags, and before the variables.
  */
 import type { Command } from 'commander';
 
+import { addressesOf, haveSameAddresses } from '../../client/contexts.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { credentialsFromUrl, stripUrlCredentials } from '../../wire/names/endpoints.ts';
+import {
+  credentialsFromUrl,
+  DEFAULT_ENDPOINTS,
+  hasTlsScheme,
+  stripUrlCredentials,
+} from '../../wire/names/endpoints.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
@@ -30,12 +38,11 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   if (typed.data !== undefined) return;
   applyEnvVariables(command, io.env);
   const given = typed.context === undefined ? command.opts<ConnectionFlags>() : typed;
-  if ((typed.context ?? typed.endpoints) === undefined) rejectEmptyClusterVariable(given, io);
-  const context = selectContext(typed.context, given, io);
-  // A token and a password are alternatives, so one source gives both.
-  const logins: readonly ConnectionFlags[] = [typed, urlLoginOf(given), given, urlLoginOf(context)];
-  const login = logins.find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
-  const url = given.endpoints ?? context.endpoints ?? (await localEndpoint(io));
+  if ((typed.context ?? typed.endpoints) === undefined) rejectEmptyClusterVariable(io);
+  const context = selectContext(typed, given, io);
+  const login = selectLogin(typed, given, context);
+  const url = withSchemeOf(context, given.endpoints) ?? context.endpoints ?? (await localEndpoint(io));
+  if (url === undefined) rejectEtcdctlEndpoints(io);
   const resolved = {
     endpoints: url === undefined ? undefined : stripUrlCredentials(url),
     tls: given.tls ?? context.tls,
@@ -56,12 +63,31 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
  * Rejects an empty variable that would have selected the cluster. If it counted as unset, the command would
  * run on another cluster, such as that of the current context.
  */
-function rejectEmptyClusterVariable({ endpoints, context }: ConnectionFlags, { env }: Io): void {
-  if ((endpoints ?? context) !== undefined) return;
-  const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => env[each] !== undefined);
+function rejectEmptyClusterVariable({ env }: Io): void {
+  const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find(
+    (each) => env[each] !== undefined && trimFileValue(env[each]) === '',
+  );
   if (variable === undefined) return;
-  const hint = 'give it a value, or unset it to use the default cluster';
-  throw invalidArgumentError(`${variable} is set but empty`, hint);
+  throw invalidArgumentError(`${variable} is set but empty`, 'give it a value, or unset it');
+}
+
+/** Rejects the default cluster for a user who has selected another one, but only for etcdctl. */
+function rejectEtcdctlEndpoints({ env }: Io): void {
+  const urls = trimFileValue(env['ETCDCTL_ENDPOINTS'] ?? '');
+  const defaults = addressesOf(DEFAULT_ENDPOINTS);
+  const isDefault = (url: string): boolean =>
+    defaults.has(url.replace(/^http:\/\//u, '').replace(/^localhost:/u, '127.0.0.1:'));
+  if (urls === '' || urls.split(',').every(isDefault)) return;
+  throw invalidArgumentError(
+    'ETCDCTL_ENDPOINTS is set, but quorate does not read it and would use the default cluster',
+    'select the cluster with QUORATE_ENDPOINTS, --endpoints or a context, or unset ETCDCTL_ENDPOINTS',
+  );
+}
+
+/** Keeps the `quorates://` of a context for other endpoints. Its password would be sent in plaintext. */
+function withSchemeOf({ endpoints = '' }: ConnectionFlags, url: string | undefined): string | undefined {
+  if (url === undefined || !hasTlsScheme(endpoints)) return url;
+  return stripUrlCredentials(url).replace(/^(?:quorates?:\/\/)?/u, 'quorates://');
 }
 
 async function localEndpoint({ env }: Io): Promise<string | undefined> {
@@ -76,15 +102,44 @@ function urlLoginOf({ endpoints = '' }: ConnectionFlags): ConnectionFlags {
   return user === undefined ? {} : { user };
 }
 
-function selectContext(
-  typed: string | undefined,
-  given: ConnectionFlags,
-  { env }: Io,
-): Partial<NamedContext> {
-  if (typed === undefined && given.endpoints !== undefined) return {};
+function selectContext(typed: ConnectionFlags, given: ConnectionFlags, { env }: Io): Partial<NamedContext> {
+  if (typed.context !== undefined) return findContext(readContexts(env), typed.context);
+  if (typed.endpoints !== undefined) return {};
+  if (given.context === undefined && given.endpoints !== undefined) return {};
   const file = readContexts(env);
   const name = given.context ?? file.current;
-  return name === undefined ? {} : findContext(file, name);
+  if (name === undefined) return {};
+  const context = findContext(file, name);
+  if (given.endpoints === undefined || haveSameAddresses(given.endpoints, context.endpoints)) return context;
+  const [own, other] = [context.endpoints, given.endpoints].map(stripUrlCredentials);
+  throw invalidArgumentError(
+    `QUORATE_CONTEXT selects "${name}" (${own}), but QUORATE_ENDPOINTS is ${other}`,
+    'unset one of them, or select the cluster with --context or --endpoints',
+  );
+}
+
+/** Returns the first source with a token or a user. They are alternatives, so one source gives both. */
+function selectLogin(
+  typed: ConnectionFlags,
+  given: ConnectionFlags,
+  context: ConnectionFlags,
+): ConnectionFlags {
+  const hasLogin = ({ accessToken, user }: ConnectionFlags): boolean => (accessToken ?? user) !== undefined;
+  const explicit = [typed, urlLoginOf(given), given].find(hasLogin);
+  const login = explicit ?? [urlLoginOf(context), context].find(hasLogin) ?? {};
+  if (login.accessToken !== undefined && login.user !== undefined) {
+    const both = login === typed ? '--access-token or --user' : 'QUORATE_ACCESS_TOKEN or QUORATE_USER';
+    throw invalidArgumentError(
+      `set either ${login === context ? 'the token or the user of the context' : both}, not both`,
+    );
+  }
+  if (explicit !== undefined || !hasLogin(login) || typed.endpoints === undefined) return login;
+  const [foreign] = addressesOf(typed.endpoints).difference(addressesOf(context.endpoints ?? ''));
+  if (foreign === undefined) return login;
+  throw invalidArgumentError(
+    `the credentials of context "${typed.context}" are not sent to ${foreign}, which is not one of its endpoints`,
+    'pass --user or --access-token, or change the endpoints with quorate context set',
+  );
 }
 
 async function withPassword(user: string, io: Io): Promise<string> {

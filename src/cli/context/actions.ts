@@ -2,6 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { contextsPath } from '../../client/contexts.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
   credentialsFromUrl,
@@ -9,13 +10,7 @@ import {
   parseEndpoints,
   stripUrlCredentials,
 } from '../../wire/names/endpoints.ts';
-import {
-  type Contexts,
-  contextsPath,
-  findContext,
-  type NamedContext,
-  readContexts,
-} from '../command/contexts-file.ts';
+import { type Contexts, findContext, type NamedContext, readContexts } from '../command/contexts-file.ts';
 import { fileError, replaceFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';

@@ -74,10 +74,11 @@ function parseName(text: string): string {
 
 const CONTEXT_HELP = `
 The cluster is selected in this order of precedence. Flags always override context values.
-  --context NAME                     that context; endpoint and credential environment variables are ignored
-  --endpoints or QUORATE_ENDPOINTS   no context, so stored credentials are never sent to another cluster
-  QUORATE_CONTEXT                    that context; environment variables override its credentials
-  quorate context use NAME           same as QUORATE_CONTEXT
+  --context NAME             that context; endpoint and credential environment variables are ignored
+  --endpoints                no context, so stored credentials are never sent to another cluster
+  QUORATE_CONTEXT            that context; environment variables override its credentials
+  QUORATE_ENDPOINTS          no context. If QUORATE_CONTEXT is set too, their addresses must be the same
+  quorate context use NAME   same as QUORATE_CONTEXT
 
 Examples:
   quorate context set prod --endpoints 10.0.0.1:7400,10.0.0.2:7400 --tls certs/client

@@ -66,6 +66,7 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
       QUORATE_ENDPOINTS: connection.endpoints,
       // A variable that this command has not used belongs to another cluster, so the child must not inherit
       // it.
+      QUORATE_CONTEXT: undefined,
       QUORATE_TLS: connection.tls,
       QUORATE_ACCESS_TOKEN: connection.accessToken,
       QUORATE_USER: connection.user,

@@ -35,6 +35,7 @@ test('an option replaces its variable, and an empty credential counts as unset',
 test.each([
   [{ QUORATE_ENDPOINTS: 'http://a' }, /^QUORATE_ENDPOINTS: unsupported URL scheme http:\/\/; use quorate:/u],
   [{ QUORATE_ENDPOINTS: '' }, /^QUORATE_ENDPOINTS is set but empty/u],
+  [{ QUORATE_CONTEXT: 'staging' }, /^QUORATE_CONTEXT is "staging", but the SDK does not use contexts/u],
   [{ QUORATE_USER: 'secret' }, /^QUORATE_USER must be NAME:PASSWORD$/u],
   [{ QUORATE_USER: 'a:b', QUORATE_ACCESS_TOKEN: 't' }, /not both$/u],
 ])('the error for %o names the variable', (env, message) => {
