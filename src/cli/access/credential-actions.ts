@@ -9,7 +9,7 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
 import { hashNewPassword } from '../../server/access/authentication/passwords.ts';
-import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
+import { hashToken, isTokenText, newToken } from '../../server/access/authentication/tokens.ts';
 import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
@@ -155,6 +155,10 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
   }
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
+  if (isTokenText(argument)) {
+    const hint = 'use quorate access token revoke';
+    throw invalidArgumentError('the argument looks like an access token, not a certificate', hint);
+  }
   const hint =
     'list serial numbers with quorate certs --dir DIR --serials NAME; prefix short serial numbers with serial=, as in serial=1F';
   throw invalidArgumentError(`${argument} is not a file, a directory or a serial number`, hint);

@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import * as v from 'valibot';
 
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Io } from '../terminal/io.ts';
 
@@ -49,7 +50,10 @@ function toDialAddress(listenAddress: string): string {
 export async function localNodeHint(env: Io['env']): Promise<string | null> {
   const path = env['QUORATE_CONFIG'] ?? '/etc/quorate/node.json';
   try {
-    const { client, advertise, tls } = v.parse(settingsSchema, JSON.parse(await readFile(path, 'utf8')));
+    const { client, advertise, tls } = v.parse(
+      settingsSchema,
+      JSON.parse(decodeTextFile(await readFile(path)) ?? ''),
+    );
     const address = advertise ?? toDialAddress(client);
     const flags = `--endpoints ${address}${tls === null ? '' : ` ${TLS_FLAG}`}`;
     return `a node is installed on this host; if it is running, connect with ${flags}`;

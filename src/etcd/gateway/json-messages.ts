@@ -177,6 +177,9 @@ function parseJsonMessage(text: string): Json {
     const json: Json = JSON.parse(text);
     return json;
   } catch (error) {
-    throw new MalformedMessage(messageOf(error));
+    // A message that names no position quotes the body instead, which may have a password.
+    throw new MalformedMessage(
+      messageOf(error).replace(/^Unexpected token .*/su, 'unexpected token in JSON'),
+    );
   }
 }

@@ -129,7 +129,8 @@ export const string: FieldCodec<string> = {
   toJson: (value) => value,
   fromJson: (json) => {
     if (typeof json === 'string') return json;
-    throw new MalformedMessage(`expected a string, not ${JSON.stringify(json)}`);
+    // The value may be a password.
+    throw new MalformedMessage(`expected a string, not a value of type ${typeof json}`);
   },
 };
 

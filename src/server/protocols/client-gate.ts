@@ -20,6 +20,7 @@ import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contra
 import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
+import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
@@ -112,7 +113,7 @@ export class ClientGate {
         // Node.js does not destroy the socket of an upgrade when the client closes its side.
         hasLeft: () => !request.socket.readable,
       });
-      if (identity === null) this.#rejected.set(request, unauthenticated('invalid user name or password'));
+      if (identity === null) this.#rejected.set(request, unauthenticated(describeWrongPassword(password)));
       else this.#users.set(request, identity);
     } catch (error) {
       const { code, message } = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
@@ -302,4 +303,10 @@ function isForEtcd({ url = '/' }: AnyRequest): boolean {
 
 function etcdRejection(status: number, [code, message]: readonly [number, string]): HttpRejection {
   return { ...unauthenticated(message), status, body: { error: message, message, code } };
+}
+
+/** A password with such a character is still checked, because an earlier version or etcd may have stored it. */
+function describeWrongPassword(password: string): string {
+  const problem = findInvisibleText(password);
+  return `invalid user name or password${problem === null ? '' : `; the password ${problem}`}`;
 }

@@ -31,9 +31,20 @@ export function decodeTextFile(bytes: Uint8Array, encoding: TextEncoding = encod
   }
 }
 
-/** Decodes certificates or a key. The comments between them may have any encoding. */
+/**
+ * Decodes certificates or a key. The comments between them may have any encoding. OpenSSL rejects the indent
+ * that a copy from a YAML file has, so it is removed.
+ */
 export function decodePemFile(bytes: Uint8Array): string {
-  return decodeTextFile(bytes) ?? lenientDecoder.decode(bytes);
+  return (decodeTextFile(bytes) ?? lenientDecoder.decode(bytes)).replaceAll(/^[ \t]+/gmu, '');
+}
+
+/** Returns what a variable or a secret store has done to a PEM file; null if nothing is recognized. */
+export function findMangledPem(text: string): string | null {
+  if (/^-----BEGIN [^-]+-----\s*$/mu.test(text)) return null;
+  if (/-----(?:\\r)?\\n/u.test(text)) return String.raw`has \n in place of line breaks`;
+  if (/-----BEGIN .*-----END/u.test(text)) return 'has lost its line breaks';
+  return text.startsWith('LS0tLS1CRUdJTi') ? 'is encoded in base64' : null;
 }
 
 /**

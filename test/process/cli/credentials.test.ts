@@ -182,6 +182,22 @@ test('the etcd API rejects a new password with a trailing space', async () => {
   expect(await access('export')).not.toContain('spaced');
 });
 
+test('a failed login names the trailing space of its password', async () => {
+  const headers = { authorization: `Basic ${btoa('root:secret ')}` };
+  const response = await fetch(`http://${address}/v1/permissions`, { headers });
+  expect(await response.text()).toContain('invalid user name or password; the password ends with whitespace');
+});
+
+test.each(['12345678', '["12345678"]', 'x12345678'])(
+  'the password %s is not in a JSON error',
+  async (json) => {
+    const body = `{"name": "root", "password": ${json}}`;
+    const response = await fetch(`http://${address}/v3/auth/authenticate`, { method: 'POST', body });
+    expect(response.status).toBe(400);
+    expect(await response.text()).not.toContain('1234');
+  },
+);
+
 test('a new user whose name has quotes or a carriage return is rejected', async () => {
   expect((await tryAccess('token add ci\r')).err).toContain('carriage return');
   expect((await tryAccess('apply -', `${await access('export')}\nuser 'ci'`)).err).toContain('quot');

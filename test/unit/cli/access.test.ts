@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { runCli } from '../../../src/cli/program.ts';
+import { newToken } from '../../../src/server/access/authentication/tokens.ts';
 import { fakeIo } from './fake-io.ts';
 
 const RULES = '# CI\nuser ci  readwrite builds/*   lock nightly  read "my keys/"*\nuser ops all\n';
@@ -81,4 +82,11 @@ test.each([
 
 test('access revoke does not take a name that looks hexadecimal for a serial number', async () => {
   expect(await runAccess('', 'revoke', 'db')).toEqual([2, expect.stringContaining('db is not a file')]);
+});
+
+test('access revoke does not show an access token that it was given by mistake', async () => {
+  const token = `a${newToken().slice(1)}`;
+  const [, err] = await runAccess('', 'revoke', token);
+  expect(err).toContain('quorate access token revoke');
+  expect(err).not.toContain(token);
 });

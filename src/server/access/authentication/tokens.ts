@@ -15,6 +15,11 @@ export function newToken(): string {
   return randomBytes(TOKEN_BYTES).toString('base64url');
 }
 
+/** Whether `text` has the form of the tokens from `newToken`. */
+export function isTokenText(text: string): boolean {
+  return /^[\w-]{43}$/u.test(text.trim());
+}
+
 export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

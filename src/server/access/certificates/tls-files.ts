@@ -6,6 +6,7 @@ import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
 
 import { allowsClientAuth, nodeIdFromCertificate, type TlsKeys } from '../../../transport/index.ts';
+import { findMangledPem } from '../../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import { readProtectedFile } from './protected-file.ts';
@@ -159,6 +160,7 @@ function fingerprintOf(authorities: readonly X509Certificate[]): string {
 }
 
 function parseCertificates(text: string, file: string): readonly X509Certificate[] {
+  rejectMangledPem(text, file);
   const found = text.match(PEM) ?? [];
   if (found.length === 0) throw unusableFileError(file, 'contains no PEM certificate');
   if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length) {
@@ -172,11 +174,18 @@ function parseCertificates(text: string, file: string): readonly X509Certificate
 }
 
 function matchesPrivateKey(certificate: X509Certificate, key: string, file: string): boolean {
+  rejectMangledPem(key, file);
   try {
     return certificate.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
     throw unusableFileError(file, 'contains no PEM private key, or the key is password-protected', cause);
   }
+}
+
+function rejectMangledPem(text: string, file: string): void {
+  const problem = findMangledPem(text);
+  if (problem !== null)
+    throw errorWithHint('RESOURCE_UNAVAILABLE', `${file} ${problem}`, 'save it as plain PEM');
 }
 
 function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {

@@ -46,6 +46,7 @@ async function readAll(): Promise<object> {
 test.for([
   ['a byte order mark', (text: string) => `\uFEFF${text}`],
   ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
+  ['an indent', (text: string) => text.replaceAll(/^(?=.)/gmu, '    ')],
   ['UTF-16', (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
 ] as const)('settings and certificates mean the same with %s', async ([, encode]) => {
   const plain = await readAll();
@@ -66,6 +67,17 @@ test.for([
 ] as const)('an empty or half-written file is a reason to start again later: %s', async ([name, length]) => {
   await writeFile(at(name), TEXTS[name].slice(0, length));
   await expect(readAll()).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
+});
+
+test.for([
+  ['has \\n in place of line breaks', (text: string) => text.replaceAll('\n', '\\n')],
+  ['has lost its line breaks', (text: string) => text.replaceAll('\n', ' ')],
+  ['is encoded in base64', btoa],
+] as const)('the error says that a PEM file %s', async ([cause, encode]) => {
+  for (const name of ['tls.crt', 'tls.key', 'ca.crt'] as const) {
+    await writeAll((text) => (text === TEXTS[name] ? encode(text) : text));
+    await expect(readAll()).rejects.toThrow(`${at(name)} ${cause}`);
+  }
 });
 
 // Guarantees: ENV-15
