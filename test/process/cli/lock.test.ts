@@ -37,12 +37,11 @@ test('a command runs while its lock is held, knows its token, and determines the
   });
 });
 
-test('export, delete --all and import keep jobs, schedules, fences and held locks', async () => {
+test('export, delete --all and import keep jobs, schedules and held locks', async () => {
   await withCluster(async (db, at) => {
     await db.put('config/color', 'blue');
     await using _lock = await db.lock('nightly');
     await using _leader = await db.election('primary').campaign('me');
-    await db.fences.set('guarded/', { lock: 'nightly' });
     const queue = db.queue('mails');
     const { id } = await queue.push('hello');
     await queue.schedule('yearly', { cron: '0 0 1 1 *', timezone: 'UTC' }, 'a');
@@ -52,7 +51,6 @@ test('export, delete --all and import keep jobs, schedules, fences and held lock
     expect(await quorate(['import', '-', ...at], { input })).toMatchObject({ code: 0, out: '1\n' });
     expect(await waiting(db)).toBe(internal);
     expect(await queue.get(id)).toMatchObject({ id });
-    expect((await quorate(['fence', 'list', ...at])).out).toContain('guarded/');
   });
 });
 

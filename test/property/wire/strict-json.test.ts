@@ -1,7 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { JsonError, parseStrictJson } from '../../../src/wire/bytes/strict-json.ts';
+import { runs } from '../../support/runs.ts';
 
 /** What `JSON.parse` accepts, but misreads. */
 const STRICTER = /appears twice|too many digits/u;
@@ -27,7 +28,7 @@ test('valid and edited JSON is read or rejected as by JSON.parse', () => {
       else if (error === undefined) expect(value).toEqual(expected.value);
       else expect(String(error)).toMatch(STRICTER);
     }),
-    { numRuns: 2_000 },
+    { numRuns: runs(2_000) },
   );
 });
 
